@@ -5,7 +5,7 @@
 
 use std::ffi::OsString;
 use std::io::Write;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
@@ -116,22 +116,24 @@ fn words(machine: &Machine, dir: PathBuf, name: String, known: Option<String>) -
 /// The addresses of a node on several networks, as in 10.0.0.1/24. None: it has one.
 fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>, Trouble> {
     let [first, _, ..] = listen else { return Ok(Vec::new()) };
-    let interface = |address: &SocketAddr| {
+    let mut found: Vec<(u32, Ipv4Addr, u32)> = Vec::new();
+    for address in listen {
+        let host = address.ip();
+        let refused = |why: &str| Err(Trouble::Argument(format!("--listen {host}: {why}.")));
+        let IpAddr::V4(own) = host else { return refused("on several networks a node has IPv4 addresses") };
         if address.port() != first.port() {
-            let text =
-                format!("--listen {address}: a node has the same port on all networks, and {first} was given before.");
-            return Err(Trouble::Argument(text));
+            return refused(&format!("a node has the same port on all networks, and {first} was given before"));
         }
-        let length = clusres::subnet_length(address.ip()).ok_or_else(|| {
-            let text = format!(
-                "--listen {}: this machine has no such address (`ip addr` shows those that it has).",
-                address.ip()
-            );
-            Trouble::Argument(text)
-        })?;
-        Ok(format!("{}/{length}", address.ip()))
-    };
-    listen.iter().map(interface).collect()
+        let Some(length) = clusres::subnet_length(host) else {
+            return refused("this machine has no such address (`ip addr` shows those that it has)");
+        };
+        let network = u32::from(own).checked_shr(32 - length).unwrap_or(0);
+        if let Some((_, other, _)) = found.iter().find(|(known, _, other)| (*known, *other) == (network, length)) {
+            return refused(&format!("{other} is in the same network; give one address for each"));
+        }
+        found.push((network, own, length));
+    }
+    Ok(found.into_iter().map(|(_, own, length)| format!("{own}/{length}")).collect())
 }
 
 fn folder(given: &Folder) -> Result<PathBuf, Trouble> {

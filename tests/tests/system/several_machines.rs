@@ -176,6 +176,17 @@ fn machines_with_two_networks_bear_the_loss_of_one() {
     let machines: Vec<Machine> = (1..=3).map(|number| network.boot(number)).collect();
     network.add_second(&machines);
     let [first, second, third] = &machines[..] else { panic!("three") };
+    // What cannot be is said before anything is written.
+    first.ok("ip addr add 10.1.0.11/24 dev eth1");
+    for (listen, why) in [
+        ("10.0.0.1 --listen 10.2.0.1", "no such address"),
+        ("10.0.0.1 --listen 10.1.0.1:99", "the same port on all networks"),
+        ("10.1.0.1 --listen 10.1.0.11", "10.1.0.1 is in the same network"),
+    ] {
+        let output = first.run(&format!("cluster node run --setup --listen {listen} 2>&1"));
+        let told = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert!(!output.status.success() && told.contains(why), "{listen}: {told}");
+    }
     let start = "systemctl enable --now wolfden";
     first.ok(&format!("cluster node run --setup --listen 10.0.0.1 --listen 10.1.0.1\n{start}"));
     let token = first.until_ready("cluster node token");

@@ -45,17 +45,18 @@ pub(super) async fn listen(
     let hosts: Vec<IpAddr> = interfaces.iter().filter_map(|interface| host(interface)).collect();
     let Some((first, others)) = hosts.split_first() else { return Ok(vec![bind(wanted, last).await?]) };
     // A lab leaves the port to the system.
-    let port = if wanted.ip() == *first { wanted.port() } else { 0 };
+    let wished = if wanted.ip() == *first { wanted.port() } else { 0 };
     let mut last = last;
     for _ in 0..PORT_ATTEMPTS {
-        let mut all = vec![bind(SocketAddr::new(*first, port), last.take()).await?];
+        let mut all = vec![bind(SocketAddr::new(*first, wished), last.take()).await?];
         let port = all[0].local_addr().map_err(|error| error.to_string())?.port();
         for host in others {
             match TcpListener::bind(SocketAddr::new(*host, port)).await {
                 Ok(listener) => all.push(listener),
-                Err(error) if error.kind() == ErrorKind::AddrInUse => break,
+                Err(error) if error.kind() == ErrorKind::AddrInUse && wished == 0 => break,
                 Err(error) => {
-                    return Err(Trouble::no_port(format!("cannot listen on {host}: {error}; take another address")));
+                    let text = format!("cannot listen on {host}, port {port}: {error}; take another address or port");
+                    return Err(Trouble::no_port(text));
                 }
             }
         }
