@@ -37,18 +37,14 @@ fn compare(old: &Node, new: &Node, path: String, differences: &mut Vec<Differenc
     if old.name != new.name || old.last_write != new.last_write || old.values != new.values {
         differences.push(Difference::Put { path: path.clone() });
     }
-    let changed = new.keys.changed_since(&old.keys);
-    if changed.is_none() {
-        for (folded, gone) in &old.keys {
-            if !new.keys.contains_key(folded) {
-                list(gone, below(&path, gone), differences, |path| Difference::Removed { path });
-            }
-        }
+    let changed = old.keys.diff(&new.keys);
+    for gone in changed.iter().filter_map(|(former, child)| former.filter(|_| child.is_none())) {
+        list(gone, below(&path, gone), differences, |path| Difference::Removed { path });
     }
-    for folded in changed.unwrap_or_else(|| new.keys.keys().collect()) {
-        let Some(child) = new.keys.get(folded) else { continue };
+    for (former, child) in changed {
+        let Some(child) = child else { continue };
         let path = below(&path, child);
-        match old.keys.get(folded) {
+        match former {
             Some(former) => compare(former, child, path, differences),
             None => list(child, path, differences, |path| Difference::Put { path }),
         }

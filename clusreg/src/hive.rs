@@ -86,6 +86,11 @@ impl Hive {
         Key::root(&self.root).key(path)
     }
 
+    /// Is there a key at `path`?
+    pub fn has_key(&self, path: &str) -> bool {
+        self.node(path).is_some()
+    }
+
     /// The values of the key at `path`: for those who want several of them. There is none when there is no such key.
     pub fn values(&self, path: &str) -> Values<'_> {
         Values(self.node(path))
@@ -135,7 +140,7 @@ impl Hive {
     /// The path with each name as its key was created, when the key exists.
     pub(crate) fn canonical(&self, names: &[&str]) -> Option<String> {
         let mut node = &*self.root;
-        let mut path = String::new();
+        let mut path = String::with_capacity(names.iter().map(|name| name.len() + 1).sum());
         for name in names {
             node = node.subkey(name)?;
             name::push(&mut path, &node.name);

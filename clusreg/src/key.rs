@@ -37,6 +37,18 @@ impl<'a> Values<'a> {
         self.value(name)?.as_multi_sz()
     }
 
+    /// The values that are different in a later version of the key, by name: what each is now, or `None` when it is gone.
+    pub fn diff(self, newer: Values<'a>) -> Vec<(&'a str, Option<&'a Value>)> {
+        let pairs = match (self.0, newer.0) {
+            (Some(old), Some(new)) => old.values.diff(&new.values),
+            (Some(old), None) => old.values.values().map(|named| (Some(named), None)).collect(),
+            (None, Some(new)) => new.values.values().map(|named| (None, Some(named))).collect(),
+            (None, None) => Vec::new(),
+        };
+        let changed = pairs.into_iter().filter(|(was, is)| was != is);
+        changed.filter_map(|(was, is)| Some((&*is.or(was)?.name, is.map(|named| &named.value)))).collect()
+    }
+
     /// The values of a subkey.
     pub fn below(self, name: &str) -> Values<'a> {
         Values(self.0.and_then(|node| node.subkey(name)))

@@ -18,8 +18,7 @@ pub(crate) const SEPARATOR: char = '\\';
 
 /// The folded form as the tree keeps it: the very same allocation when the name is folded already.
 pub(crate) fn fold_shared(name: &Arc<str>) -> Arc<str> {
-    let folded = fold(name);
-    if *folded == **name { Arc::clone(name) } else { folded.into() }
+    folded(name, |folded| if *folded == **name { Arc::clone(name) } else { folded.into() })
 }
 
 /// Length of a name as Windows counts it: UTF-16 code units.
@@ -52,6 +51,9 @@ pub(crate) fn split(path: &str) -> Result<Vec<&str>, Error> {
 /// The path of `below` seen from the root, when `below` is relative to `base`. Checks both.
 pub(crate) fn join(base: &str, below: &str) -> Result<String, Error> {
     split(below)?;
+    if base.is_empty() {
+        return Ok(below.to_owned());
+    }
     let mut path = base.to_owned();
     if !below.is_empty() {
         push(&mut path, below);
@@ -73,7 +75,7 @@ fn check_key_name(path: &str, name: &str) -> Result<(), Error> {
     if length > limits::KEY_NAME_CHARS {
         return Err(Error::KeyNameTooLong { name: shorten(name), chars: length });
     }
-    if name.is_empty() || name.contains(char::is_control) {
+    if name.is_empty() || has_control(name) {
         return Err(Error::BadKeyName { path: shorten(path), name: shorten(name) });
     }
     Ok(())
@@ -85,10 +87,14 @@ pub(crate) fn check_value_name(name: &str) -> Result<(), Error> {
     if length > limits::VALUE_NAME_CHARS {
         return Err(Error::ValueNameTooLong { name: shorten(name), chars: length });
     }
-    if name.contains(char::is_control) {
+    if has_control(name) {
         return Err(Error::BadValueName { name: shorten(name) });
     }
     Ok(())
+}
+
+fn has_control(name: &str) -> bool {
+    if name.is_ascii() { name.bytes().any(|byte| byte.is_ascii_control()) } else { name.contains(char::is_control) }
 }
 
 /// A text of the caller, short enough to be quoted in a message.

@@ -7,10 +7,8 @@
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::fmt;
-use std::iter::FlatMap;
 use std::marker::PhantomData;
 use std::ops::Index;
-use std::slice;
 use std::sync::Arc;
 
 use serde::de::{MapAccess, Visitor};
@@ -28,12 +26,12 @@ pub struct SharedMap<K, V> {
 }
 
 type Chunk<K, V> = Arc<Vec<(K, Arc<V>)>>;
-type Entries<'a, K, V> = slice::Iter<'a, (K, Arc<V>)>;
 
 /// All entries, in order.
-pub struct Iter<'a, K, V>(OfChunks<'a, K, V>);
-type OfChunks<'a, K, V> = FlatMap<slice::Iter<'a, Chunk<K, V>>, Entries<'a, K, V>, EntriesOf<'a, K, V>>;
-type EntriesOf<'a, K, V> = fn(&'a Chunk<K, V>) -> Entries<'a, K, V>;
+pub struct Iter<'a, K, V> {
+    entries: &'a [(K, Arc<V>)],
+    later: &'a [Chunk<K, V>],
+}
 
 /// Where an entry is: the chunk, and the place in it.
 type Place = (usize, usize);
@@ -101,7 +99,7 @@ impl<K, V> SharedMap<K, V> {
     /// All of them, in order.
     #[must_use]
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter::of(&self.chunks)
+        Iter { entries: &[], later: &self.chunks }
     }
 
     /// The last one.
@@ -126,26 +124,34 @@ impl<K, V> SharedMap<K, V> {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 
-    /// The keys under which anything is different from an earlier copy; `None` when one of them is gone.
+    /// The values that a later copy does not share with this one, in order: the old one and the new one, of which one may be missing.
+    /// Shared chunks are skipped.
     #[must_use]
-    pub fn changed_since(&self, before: &SharedMap<K, V>) -> Option<Vec<&K>>
+    pub fn diff<'a>(&'a self, newer: &'a SharedMap<K, V>) -> Vec<(Option<&'a V>, Option<&'a V>)>
     where
         K: Ord,
     {
-        // Most chunks at the beginning and at the end are still the same.
-        let is_same = |(one, other): &(&Chunk<K, V>, &Chunk<K, V>)| Arc::ptr_eq(one, other);
-        let first = self.chunks.iter().zip(&*before.chunks).take_while(is_same).count();
-        let (chunks, old) = (&self.chunks[first..], &before.chunks[first..]);
-        let last = chunks.iter().rev().zip(old.iter().rev()).take_while(is_same).count();
-        let mut changed = Vec::new();
-        let mut old = Iter::of(&old[..old.len() - last]).peekable();
-        for (key, value) in Iter::of(&chunks[..chunks.len() - last]) {
-            match old.next_if(|(known, _)| *known == key) {
-                Some((_, known)) if std::ptr::eq(known, value) => {}
-                Some(_) | None => changed.push(key),
+        let mut pairs = Vec::new();
+        let (mut old, mut new) = (self.iter(), newer.iter());
+        while !self.is_copy_of(newer) {
+            let (olds, news) = (old.chunk(), new.chunk());
+            let order = match (olds.first(), news.first()) {
+                (None, None) => break,
+                _ if std::ptr::eq(olds, news) => {
+                    (old.entries, new.entries) = (&[], &[]);
+                    continue;
+                }
+                (Some((old, _)), Some((new, _))) => old.cmp(new),
+                (Some(_), None) => Ordering::Less,
+                (None, Some(_)) => Ordering::Greater,
+            };
+            let was = if order.is_le() { old.next().map(|(_, value)| value) } else { None };
+            let is = if order.is_ge() { new.next().map(|(_, value)| value) } else { None };
+            if was.map(std::ptr::from_ref) != is.map(std::ptr::from_ref) {
+                pairs.push((was, is));
             }
         }
-        old.next().is_none().then_some(changed)
+        pairs
     }
 }
 
@@ -223,9 +229,12 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
 }
 
 impl<'a, K, V> Iter<'a, K, V> {
-    fn of(chunks: &'a [Chunk<K, V>]) -> Iter<'a, K, V> {
-        let entries: EntriesOf<'a, K, V> = |chunk| chunk.iter();
-        Iter(chunks.iter().flat_map(entries))
+    /// What is left of the present chunk; empty at the end.
+    fn chunk(&mut self) -> &'a [(K, Arc<V>)] {
+        if let ([], [next, later @ ..]) = (self.entries, self.later) {
+            (self.entries, self.later) = (next, later);
+        }
+        self.entries
     }
 }
 
@@ -233,13 +242,15 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
     type Item = (&'a K, &'a V);
 
     fn next(&mut self) -> Option<(&'a K, &'a V)> {
-        self.0.next().map(|(key, value)| (key, &**value))
+        let ((key, value), rest) = self.chunk().split_first()?;
+        self.entries = rest;
+        Some((key, value))
     }
 }
 
 impl<K, V> Clone for Iter<'_, K, V> {
     fn clone(&self) -> Self {
-        Iter(self.0.clone())
+        Iter { ..*self }
     }
 }
 
@@ -264,15 +275,13 @@ impl<K, V> Default for SharedMap<K, V> {
     }
 }
 
-impl<K: PartialEq, V: PartialEq> PartialEq for SharedMap<K, V> {
+impl<K: Ord, V: PartialEq> PartialEq for SharedMap<K, V> {
     fn eq(&self, other: &SharedMap<K, V>) -> bool {
-        let is_same =
-            |(one, two): ((&K, &V), (&K, &V))| one.0 == two.0 && (std::ptr::eq(one.1, two.1) || one.1 == two.1);
-        self.is_copy_of(other) || self.len == other.len && self.iter().zip(other).all(is_same)
+        self.len == other.len && self.diff(other).into_iter().all(|(one, other)| one == other)
     }
 }
 
-impl<K: Eq, V: Eq> Eq for SharedMap<K, V> {}
+impl<K: Ord, V: Eq> Eq for SharedMap<K, V> {}
 
 impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for SharedMap<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -358,11 +367,10 @@ mod tests {
                 prop_assert_eq!(map.get(&key), plain.get(&key));
             }
             prop_assert!(map.iter().eq(&plain) && copy.iter().eq(&copied));
-            let is_changed = |key: &&u16| copied.get(key) != plain.get(key);
-            if let Some(changed) = map.changed_since(&copy) {
-                prop_assert!(plain.keys().filter(is_changed).all(|key| changed.contains(&key)));
-                prop_assert!(copied.keys().all(|key| plain.contains_key(key)));
-            }
+            let pairs = (0..300).map(|key| (copied.get(&key), plain.get(&key)));
+            let differs = |(was, is): &(Option<&u8>, Option<&u8>)| was != is;
+            prop_assert!(copy.diff(&map).into_iter().filter(differs).eq(pairs.filter(differs)));
+            prop_assert_eq!(copy == map, copied == plain);
             for value in map.choose_mut(|value| value % 2 == 1) {
                 *value -= 1;
             }

@@ -141,6 +141,7 @@ fn utf16(text: &str) -> Vec<u8> {
 }
 
 fn push_utf16(data: &mut Vec<u8>, text: &str) {
+    data.reserve(2 * text.len() + 2);
     let begin = data.len();
     if text.is_ascii() {
         // Nearly always, and made in one go.

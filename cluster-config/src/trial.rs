@@ -37,7 +37,7 @@ impl Trial {
         let id = RequestId { node: self.speaker, incarnation: LIFE, sequence: self.requests };
         let proposals = vec![Proposal { id, done_below: self.requests, command }];
         let batch = LogBatch { at: self.state.at, proposals };
-        let applied = self.state.apply(self.state.applied + 1, &batch);
+        let applied = self.state.apply_unwatched(self.state.applied + 1, &batch);
         applied.outcomes.into_iter().next().map_or(Ok(Answer::Done), |(_, outcome)| outcome)
     }
 

@@ -136,6 +136,9 @@ impl Engine {
         if self.arbiter.pause_until.is_some_and(|until| until <= self.now) {
             self.arbiter.pause_until = None;
         }
+        if self.state().quorum.witness.is_none() && self.arbiter.is_at_rest() && !self.arbiter.told_needed {
+            return;
+        }
         self.follow_quorum_resource();
         self.note_need();
         match self.wish() {

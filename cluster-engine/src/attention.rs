@@ -1,7 +1,5 @@
 //! Which resources a node has to look at: in a large cluster, almost nothing that happens concerns almost all of them.
 
-use std::collections::BTreeSet;
-
 use crate::Guid;
 use crate::state::ClusterState;
 
@@ -9,10 +7,10 @@ use crate::state::ClusterState;
 #[derive(Clone, Debug)]
 pub(crate) struct Attention {
     everywhere: bool,
-    groups: BTreeSet<Guid>,
-    resources: BTreeSet<Guid>,
+    groups: Vec<Guid>,
+    resources: Vec<Guid>,
     /// Resources of whom no others in their groups have to hear.
-    alone: BTreeSet<Guid>,
+    alone: Vec<Guid>,
 }
 
 impl Default for Attention {
@@ -23,11 +21,11 @@ impl Default for Attention {
 
 impl Attention {
     fn nowhere() -> Attention {
-        Attention { everywhere: false, groups: BTreeSet::new(), resources: BTreeSet::new(), alone: BTreeSet::new() }
+        Attention { everywhere: false, groups: Vec::new(), resources: Vec::new(), alone: Vec::new() }
     }
 
     /// An entry of the log touched these groups, or anything.
-    pub(crate) fn turn_to_touched(&mut self, groups: Option<BTreeSet<Guid>>) {
+    pub(crate) fn turn_to_touched(&mut self, groups: Option<Vec<Guid>>) {
         match groups {
             Some(groups) => self.groups.extend(groups),
             None => self.everywhere = true,
@@ -35,12 +33,12 @@ impl Attention {
     }
 
     pub(crate) fn turn_to(&mut self, resource: Guid) {
-        self.resources.insert(resource);
+        self.resources.push(resource);
     }
 
     /// The others in its group have nothing to do with it.
     pub(crate) fn turn_to_it_alone(&mut self, resource: Guid) {
-        self.alone.insert(resource);
+        self.alone.push(resource);
     }
 
     pub(crate) fn turn_to_all(&mut self) {
@@ -54,19 +52,29 @@ impl Attention {
 
     /// What is to be looked at now, in order; `None`: everything. A resource counts with its whole group, and what is there no
     /// more belonged to anybody.
-    pub(crate) fn take(&mut self, state: &ClusterState) -> Option<BTreeSet<Guid>> {
-        let Attention { everywhere, mut groups, resources, alone } = std::mem::replace(self, Attention::nowhere());
+    pub(crate) fn take(&mut self, state: &ClusterState) -> Option<Vec<Guid>> {
+        let Attention { everywhere, mut groups, resources, mut alone } = std::mem::replace(self, Attention::nowhere());
         let mut is_all = everywhere;
         for resource in &resources {
             match state.resources.get(resource) {
-                Some(resource) => drop(groups.insert(resource.group)),
+                Some(resource) => groups.push(resource.group),
                 None => is_all = true,
             }
         }
-        is_all |= alone.iter().any(|resource| !state.resources.contains_key(resource));
-        is_all |= groups.iter().any(|group| !state.groups.contains_key(group));
-        let members =
-            groups.into_iter().filter_map(|group| state.groups.get(&group)).flat_map(|group| &group.resources);
-        (!is_all).then(|| members.copied().chain(alone).collect())
+        // Many are found sooner one after the other than by their ids.
+        if is_all || alone.len() > state.resources.len() / 2 || alone.iter().any(|id| !state.resources.contains_key(id))
+        {
+            return None;
+        }
+        for group in in_order(groups) {
+            alone.extend(&state.groups.get(&group)?.resources);
+        }
+        Some(in_order(alone))
     }
+}
+
+fn in_order(mut ids: Vec<Guid>) -> Vec<Guid> {
+    ids.sort_unstable();
+    ids.dedup();
+    ids
 }

@@ -44,9 +44,9 @@ impl Engine {
     }
 
     /// The nodes have agreed on what becomes of a request.
-    pub(crate) fn finished(&mut self, id: RequestId, outcome: Result<Answer, Refusal>) {
+    pub(crate) fn finished(&mut self, id: RequestId, outcome: &Result<Answer, Refusal>) {
         if let Some(Some(ticket)) = self.requests.finish(id) {
-            self.reply(ticket, outcome.map_err(NotDone::Refused));
+            self.reply(ticket, outcome.clone().map_err(NotDone::Refused));
         }
     }
 

@@ -43,7 +43,11 @@ impl Engine {
     /// Goes by the middle clock when it has turned out that cluster time is far off.
     pub(crate) fn keep_cluster_time(&mut self) {
         let Some((base, since)) = self.time_base.filter(|_| !self.config.sabotage.trust_every_clock) else { return };
-        let (runs, own, middle) = (base + self.now.since(since), self.clock(), self.middle_clock());
+        let (runs, own) = (base + self.now.since(since), self.clock());
+        // While no clock is far off, it does not matter which is the middle one.
+        let is_near = |clock: Time| runs.apart(clock).max(own.apart(clock)) <= CLOCKS_DIFFER;
+        let all_agree = is_near(own) && self.membership.clocks(self.now, self.detection()).all(is_near);
+        let middle = if all_agree { own } else { self.middle_clock() };
         let right = match () {
             () if runs.apart(middle) > CLOCKS_DIFFER => middle,
             () if own.apart(middle) > CLOCKS_DIFFER => runs,
@@ -71,7 +75,7 @@ impl Engine {
     /// The middle one of the clocks of this node and of those that it hears. Of two in the middle the one that is nearer to this
     /// node's own.
     fn middle_clock(&self) -> Time {
-        let mut clocks = self.membership.clocks(self.now, self.detection());
+        let mut clocks: Vec<Time> = self.membership.clocks(self.now, self.detection()).collect();
         let own = self.clock();
         clocks.push(own);
         clocks.sort_unstable();

@@ -93,6 +93,7 @@ impl Engine {
         self.hears_again(from, beat.incarnation);
         let leader = self.leader();
         let t1 = lease_length(self.detection());
+        self.is_acknowledged = true;
         self.membership.hear(from, beat, leader, t1, self.now);
         if beat.wants_answer {
             self.beats.answers.insert(from);
@@ -120,7 +121,8 @@ impl Engine {
     /// This node leads and has committed an entry of its term: the latest time at which a majority obeyed it.
     pub(crate) fn contact(&self) -> Option<Time> {
         let voters = &self.seat().filter(|_| self.may_grant())?.voters().voters;
-        let acks = voters.iter().filter_map(|v| self.voter_acked(*v)).collect();
+        let mut acks = Vec::with_capacity(voters.len());
+        acks.extend(voters.iter().filter_map(|v| self.voter_acked(*v)));
         majority_acknowledged(acks, voters.len())
     }
 

@@ -13,7 +13,7 @@ use crate::call::{EntryPoint, MonitorKey, Status};
 use crate::links::Missed;
 use crate::membership::Heartbeat;
 use crate::replica::{EntryBody, LogEntry, RaftMessage, Reach, Stored, VoterId, Write};
-use crate::state::{Answer, ClusterState, Command, Proposal};
+use crate::state::{Answer, ClusterState, Command, Proposal, Update};
 use crate::{Guid, Lineage, NodeId};
 
 /// Something that happened.
@@ -149,10 +149,12 @@ pub enum Event {
     },
     /// The whole cluster is to stop, this service with it. Answered by [`Effect::Stopped`].
     StopCluster,
+    /// Events that came at the same moment, in order: one step for all of them costs less than one for each.
+    Several(Vec<Event>),
 }
 
 /// Something to do. Effects of one step are carried out in order.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Make this durable, all in one atomic write, after everything persisted earlier; then say [`Event::Persisted`].
     Persist {
@@ -261,6 +263,8 @@ pub enum Effect {
     },
     /// For the cluster log and the event history.
     Notice(Arc<Notice>),
+    /// A command was applied: tell resource libraries and notification ports. It comes before the calls that follow from it.
+    Updated(Arc<Update>),
     /// Something is wrong with this service, and it stops: its process must not end with success, so that whoever watches over it
     /// starts it again. [`Effect::Stopped`] follows.
     Unwell(String),

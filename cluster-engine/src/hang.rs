@@ -18,7 +18,7 @@ impl Engine {
         let config = &self.state().config;
         let (limit, action) = (config.hang_timeout, config.hang_recovery);
         // A service that was never a member has nothing to be missed for.
-        if self.lease().is_none() || slept < limit || action == NOTHING {
+        if slept < limit || action == NOTHING || self.lease().is_none() {
             return;
         }
         let ends = action > LOG;

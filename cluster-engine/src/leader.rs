@@ -118,7 +118,8 @@ impl Engine {
 
     /// Tells which nodes do not hear each other on some network.
     fn watch_links(&mut self) {
-        if !self.is_quorate(self.now) || self.is_asked(self.duties.links.as_ref()) {
+        let has_links = self.state().config.networks.len() > 1 || !self.state().later.lost_links.is_empty();
+        if !has_links || !self.is_quorate(self.now) || self.is_asked(self.duties.links.as_ref()) {
             return;
         }
         if let Some(lost) = self.news_of_links() {
@@ -135,7 +136,7 @@ impl Engine {
         while !self.queue.is_empty() && self.seat().is_some_and(Replica::can_take_proposals) {
             let mut batch = LogBatch { at: self.cluster_time(), proposals: self.queue.next_entry() };
             let bytes = loop {
-                let bytes = postcard::to_stdvec(&batch).expect("proposals are serializable");
+                let bytes = batch.to_bytes();
                 let count = batch.proposals.len();
                 if bytes.len() <= MAX_PROPOSAL_BYTES || count == 1 {
                     break bytes;
@@ -190,6 +191,9 @@ impl Engine {
 
     /// Sends this node's waiting requests to whoever leads.
     pub(crate) fn send_requests(&mut self) {
+        if self.requests.is_empty() {
+            return;
+        }
         let Some(leader) = self.leader() else { return };
         let proposals = self.requests.due(self.now, self.resend_after());
         if proposals.is_empty() {

@@ -69,6 +69,9 @@ impl Engine {
 
     /// The network that a message takes; `None`: it goes to the address by which the node is known.
     pub(crate) fn way(&self, to: NodeId) -> Option<Guid> {
+        if self.state().config.networks.len() < 2 {
+            return None;
+        }
         let is_missed = |network: &&Network| {
             let said = self.links.missed.get(&to).into_iter().flatten();
             let mut said = said.filter(|missed| missed.node == self.config.node);

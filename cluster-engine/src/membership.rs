@@ -155,8 +155,8 @@ pub fn terminate_grace(detection: Millis) -> Millis {
 /// The latest time that a majority of `voters` voters has acknowledged, of the times that are known.
 #[must_use]
 pub fn majority_acknowledged(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
-    acks.sort_unstable_by(|a, b| b.cmp(a));
-    acks.get(voters / 2).copied()
+    acks.sort_unstable();
+    acks.into_iter().nth_back(voters / 2)
 }
 
 /// The latest time at which an earlier leader can have had the acknowledgement of a majority, from what a majority of
@@ -372,13 +372,12 @@ impl Membership {
     }
 
     /// The clocks of nodes that were heard not longer ago than `recent`, as they should show now.
-    #[must_use]
-    pub fn clocks(&self, now: Time, recent: Millis) -> Vec<Time> {
-        let clock = |peer: &Peer| {
+    pub fn clocks(&self, now: Time, recent: Millis) -> impl Iterator<Item = Time> {
+        let clock = move |peer: &Peer| {
             let age = now.since(peer.heard?);
             (age < recent).then(|| peer.clock + age)
         };
-        self.peers.values().filter_map(clock).collect()
+        self.peers.values().filter_map(clock)
     }
 
     /// Which life of a node was last heard.

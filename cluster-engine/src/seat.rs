@@ -12,7 +12,7 @@ impl Engine {
     pub(crate) fn seat(&self) -> Option<&Replica> {
         let own = Some(&self.replica).filter(|r| r.is_leader());
         let witness = self.arbiter.hosted().map(|h| &h.replica).filter(|r| r.is_leader());
-        own.into_iter().chain(witness).max_by_key(|r| r.term())
+        witness.filter(|witness| own.is_none_or(|own| own.term() <= witness.term())).or(own)
     }
 
     pub(crate) fn seat_mut(&mut self) -> Option<&mut Replica> {
@@ -34,7 +34,7 @@ impl Engine {
         if present == self.led {
             if !self.has_granted && self.may_grant() {
                 // Nobody's lease waits for the next heartbeat.
-                self.has_granted = true;
+                (self.has_granted, self.is_acknowledged) = (true, true);
                 self.beat_now();
             }
             return;

@@ -37,28 +37,28 @@ struct Step {
     before: Arc<ClusterState>,
     payload: Payload,
     after: Arc<ClusterState>,
-    applied: Applied,
+    applied: Arc<Applied>,
 }
 
 impl Siblings {
     /// What the entry makes of the state: another one's result, or worked out here. `None`: it cannot be read.
-    pub(crate) fn apply(&self, state: &mut Arc<ClusterState>, index: u64, payload: Payload) -> Option<Applied> {
+    pub(crate) fn apply(&self, state: &mut Arc<ClusterState>, index: u64, payload: Payload) -> Option<Arc<Applied>> {
         let mut known = self.known();
         let steps = known.steps.entry(index).or_default();
         let is_same = |step: &&Step| Arc::ptr_eq(&step.before, state) && step.payload == payload;
         let is_checked = index.is_multiple_of(CHECKED) && state.resources.len() <= SMALL;
         if let Some(step) = steps.iter().find(is_same).filter(|_| !is_checked) {
             *state = Arc::clone(&step.after);
-            return Some(step.applied.clone());
+            return Some(Arc::clone(&step.applied));
         }
         let mut after = ClusterState::clone(state);
-        let applied = after.advance(index, &payload)?;
+        let applied = Arc::new(after.advance(index, &payload, false)?);
         if let Some(step) = steps.iter().find(|step| step.after.is_equal_to(&after)) {
             *state = Arc::clone(&step.after);
             return Some(applied);
         }
         let before = std::mem::replace(state, Arc::new(after));
-        steps.push(Step { before, payload, after: Arc::clone(state), applied: applied.clone() });
+        steps.push(Step { before, payload, after: Arc::clone(state), applied: Arc::clone(&applied) });
         while known.steps.first_key_value().is_some_and(|(oldest, _)| oldest + KEPT < index) {
             known.steps.pop_first();
         }

@@ -27,6 +27,12 @@ impl Engine {
             && self.rejoining.is_none()
     }
 
+    /// Would another round of this step find nothing to do?
+    pub(crate) fn is_settled(&self) -> bool {
+        let is_drained = self.replica.is_drained() && self.arbiter.hosted().is_none_or(|h| h.replica.is_drained());
+        is_drained && self.executor.is_at_rest() && self.standing.may_run() && !self.is_leaving()
+    }
+
     /// Ticks that have passed unnoticed, as was foreseen. After a longer pause they do not count.
     pub(crate) fn make_up_idle_ticks(&mut self) {
         let (tick, idle) = (self.tick_length(), std::mem::take(&mut self.idle_ticks));

@@ -54,9 +54,10 @@ impl Engine {
         if owner == Some(self.config.node) {
             let is_member = executor::is_member(state, self.config.node, self.config.incarnation);
             return match resource.state {
-                ResourceState::Online if is_member && !self.is_leaving() => {
-                    Wish::Host(vec!["this node owns the quorum resource, which is online".to_owned()])
-                }
+                ResourceState::Online if is_member && !self.is_leaving() => match self.arbiter.is_busy() {
+                    true => Wish::Keep,
+                    false => Wish::Host(vec!["this node owns the quorum resource, which is online".to_owned()]),
+                },
                 ResourceState::OfflineCallIssued
                 | ResourceState::OfflinePending
                 | ResourceState::Terminating

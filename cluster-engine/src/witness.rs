@@ -205,6 +205,7 @@ impl Engine {
         let now = self.now;
         if let Some(hosted) = self.arbiter.hosted_mut().filter(|h| h.epoch == epoch && stamp <= now) {
             hosted.checked = hosted.checked.max(Some(stamp));
+            self.is_acknowledged = true;
         }
     }
 

@@ -95,7 +95,7 @@ fn cluster(nodes: u32, resources: u32) -> ClusterState {
         sequence += 1;
         let id = RequestId { node: NodeId(node), incarnation: 1, sequence };
         let proposals = vec![Proposal { id, done_below: sequence, command }];
-        let applied = state.apply(state.applied + 1, &LogBatch { at: state.at, proposals });
+        let applied = state.apply_unwatched(state.applied + 1, &LogBatch { at: state.at, proposals });
         applied.outcomes.into_iter().for_each(|(_, outcome)| drop(outcome.expect("it can be done")));
     };
     for node in 1..=nodes {

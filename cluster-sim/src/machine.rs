@@ -113,7 +113,7 @@ pub struct Machine {
     /// Resources that failed by themselves since they were last brought online: the cluster hears of it a moment later.
     pub failed_untold: std::collections::BTreeSet<Guid>,
     /// Resources in monitors.
-    pub instances: BTreeMap<Guid, Instance>,
+    pub instances: BTreeMap<Guid, Box<Instance>>,
     /// Until when the monitors let resources run.
     pub lease: Option<Time>,
     /// How the machine's clock is off, ms.
@@ -240,6 +240,9 @@ impl Machine {
     #[must_use]
     pub fn world(&self, own: Time) -> Time {
         let steady = own.0.saturating_add_signed(-self.skew);
+        if self.drift == 0 {
+            return Time(steady).max(START);
+        }
         let since = i64::try_from(steady.saturating_sub(START.0)).unwrap_or(i64::MAX);
         let since = i128::from(since) * 1_000_000 / i128::from(1_000_000 + self.drift);
         // A little early; the loop finds the exact millisecond.
@@ -285,7 +288,7 @@ impl Machine {
                     return vec![(1, Status::OpenFailed { code: 126, message })];
                 }
                 let pending_timeout = spec.timing.pending_timeout.0;
-                self.instances.insert(resource, Instance::offline(monitor, pending_timeout));
+                self.instances.insert(resource, Instance::offline(monitor, pending_timeout).into());
                 vec![(1, Status::Opened)]
             }
             // A simulated resource ends what it has begun, and never objects.

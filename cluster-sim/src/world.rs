@@ -3,6 +3,7 @@
 //! One queue of things that will happen, ordered by time; one set of dice. Nothing here is concurrent, so the same seed
 //! gives the same world on every machine, to the byte.
 
+mod agenda;
 mod copied;
 pub mod effects;
 pub mod facts;
@@ -21,6 +22,7 @@ use cluster_engine::replica::Stored;
 use cluster_engine::state::{Answer, ClusterState, Command, FormSpec, FormType, characteristics};
 use cluster_engine::{Engine, Event, Guid, Millis, NodeId, NotDone, Notice, Siblings, Time};
 
+use self::agenda::Agenda;
 use self::facts::Fact;
 use self::happenings::Happening;
 use self::hosted::{Host, HostedCall};
@@ -124,8 +126,7 @@ pub struct World {
     contests_begun: u64,
     hostings_begun: u64,
     rejoins_begun: u64,
-    queue: BTreeMap<(Time, u64), Happening>,
-    order: u64,
+    queue: Agenda,
     next_ticket: u64,
     next_guid: u128,
     next_incarnation: u64,
@@ -185,8 +186,7 @@ impl World {
             contests_begun: 0,
             hostings_begun: 0,
             rejoins_begun: 0,
-            queue: BTreeMap::new(),
-            order: 0,
+            queue: Agenda::default(),
             next_ticket: 1,
             next_guid: 1,
             next_incarnation: 1,
@@ -418,7 +418,7 @@ impl World {
 
     /// Lets the next thing happen. False when nothing will ever happen again.
     pub fn advance(&mut self) -> bool {
-        let Some(((at, _), happening)) = self.queue.pop_first() else { return false };
+        let Some((at, happening)) = self.queue.pop() else { return false };
         self.now = self.now.max(at);
         self.happen(happening);
         self.attend();
@@ -428,15 +428,12 @@ impl World {
     /// When the next thing will happen.
     #[must_use]
     pub fn next_at(&self) -> Option<Time> {
-        self.queue.first_key_value().map(|((at, _), _)| *at)
+        self.queue.next_at()
     }
 
     /// Lets everything happen up to a time.
     pub fn run_until(&mut self, until: Time, mut each: impl FnMut(&World)) {
-        while let Some(((at, _), _)) = self.queue.first_key_value() {
-            if *at > until {
-                break;
-            }
+        while self.next_at().is_some_and(|at| at <= until) {
             self.advance();
             each(self);
         }

@@ -61,7 +61,7 @@ fn a_copy_goes_on_alone_and_the_others_join_it() {
     let stored = own.stored(&machine.stored).expect("a store that makes sense");
     stored.check().expect("so does this one");
     assert!(stored.reach().covers(machine.stored.reach()));
-    let state: ClusterState = postcard::from_bytes(&stored.snapshot.data).expect("a state");
+    let state = ClusterState::from_bytes(&stored.snapshot.data).expect("a state");
     assert_eq!(state.config.id, id);
     let keys = |path: &str| state.hive.key(path).map_or(0, |key| key.subkeys().count());
     assert_eq!((keys("Networks"), keys("NetworkInterfaces")), (1, 3));

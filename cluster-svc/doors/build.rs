@@ -62,22 +62,24 @@ fn main() {
     if std::env::var_os(SKIP_VARIABLE).is_none() && page.join("package.json").exists() {
         bring_up_to_date(&page, is_release);
     }
-    let packed = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it")).join("page");
-    // A file that the page has no more must go.
-    let _ = std::fs::remove_dir_all(&packed);
-    if let Err(error) = pack(&page.join("dist"), &packed) {
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    let mut rows = String::new();
+    if let Err(error) = pack(&page.join("dist"), &out.join("page"), "", &mut rows) {
         println!("cargo::warning=The dashboard was not packed ({error}). The binary will serve a plain page instead.");
+        rows.clear();
     }
+    std::fs::write(out.join("page.rs"), format!("&[{rows}]")).expect("cargo has made this folder");
 }
 
-/// Compresses every file below a folder that gets smaller by it. The names stay.
-fn pack(from: &Path, to: &Path) -> io::Result<()> {
+/// Compresses every file below a folder that gets smaller by it, and adds a row with its name and content for each.
+fn pack(from: &Path, to: &Path, prefix: &str, rows: &mut String) -> io::Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from).into_iter().flatten() {
         let path = entry?.path();
         let target = to.join(path.file_name().unwrap_or_default());
+        let name = format!("{prefix}{}", path.file_name().unwrap_or_default().display());
         if path.is_dir() {
-            pack(&path, &target)?;
+            pack(&path, &target, &format!("{name}/"), rows)?;
             continue;
         }
         let plain = std::fs::read(&path)?;
@@ -85,6 +87,7 @@ fn pack(from: &Path, to: &Path) -> io::Result<()> {
         packed.write_all(&plain)?;
         let packed = packed.finish()?;
         std::fs::write(&target, if packed.len() < plain.len() { packed } else { plain })?;
+        rows.push_str(&format!("({name:?}, include_bytes!(concat!(env!(\"OUT_DIR\"), \"/page/\", {name:?}))),\n"));
     }
     Ok(())
 }

@@ -3,12 +3,12 @@
 use cluster_engine::state::{ClusterState, DrainStatus, ImportRow, Imported, NodeState, ResourceState};
 use cluster_engine::{Guid, NodeId};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::{GroupView, NodeView, QuorumView, ResourceView, Sight};
 
 /// The answer to an accepted change.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Accepted {
     /// True, unless it was only tried (`dry_run`).
@@ -44,7 +44,8 @@ pub struct Accepted {
 }
 
 /// What an import did, or would do.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ImportView {
     /// How many objects and keys were made.
@@ -58,7 +59,8 @@ pub struct ImportView {
 }
 
 /// What became of one object or key of an import.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ImportRowView {
     /// `Created`, `Changed` or `LeftOut`.
@@ -90,12 +92,18 @@ impl Accepted {
     pub fn unseen(changed: Changed) -> Accepted {
         let note =
             "It is done. The Cluster service of the node that has answered stops; ask another node how things stand.";
+        Accepted { pending: changed != Changed::Setting, note: Some(note.to_owned()), ..Accepted::at(0) }
+    }
+
+    /// A change is done by this entry of the log, and there is nothing to show or wait for.
+    #[must_use]
+    pub fn at(applied: u64) -> Accepted {
         Accepted {
             accepted: true,
-            pending: changed != Changed::Setting,
-            applied: 0,
+            pending: false,
+            applied,
             timed_out: false,
-            note: Some(note.to_owned()),
+            note: None,
             id: None,
             node: None,
             group: None,
@@ -154,19 +162,7 @@ impl Changed {
     #[must_use]
     pub fn accepted(self, sight: Sight<'_>) -> Accepted {
         let state = sight.state;
-        let mut accepted = Accepted {
-            accepted: true,
-            pending: self.rest(state) == Rest::UnderWay,
-            applied: state.applied,
-            timed_out: false,
-            note: None,
-            id: None,
-            node: None,
-            group: None,
-            resource: None,
-            quorum: None,
-            import: None,
-        };
+        let mut accepted = Accepted { pending: self.rest(state) == Rest::UnderWay, ..Accepted::at(state.applied) };
         match self {
             Changed::Setting => {}
             Changed::Node(id) => accepted.node = state.nodes.get(&id).map(|n| NodeView::of(sight, n)),

@@ -7,14 +7,14 @@ use cluster_engine::state::{ClusterState, NodeState, Object, Resource, ResourceS
 use cluster_engine::{Guid, NodeId, Refusal};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use utoipa::ToSchema;
 
 use super::{Sight, rfc3339};
 use crate::names;
 use crate::values::to_json;
 
 /// The cluster.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ClusterView {
     /// Name of the cluster.
@@ -87,7 +87,8 @@ fn set_properties(state: &ClusterState) -> BTreeMap<String, Value> {
 }
 
 /// A network.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NetworkView {
     /// Its name.
@@ -124,7 +125,8 @@ impl NetworkView {
 }
 
 /// The interface of a node on a network.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct InterfaceView {
     /// Its name.
@@ -195,7 +197,8 @@ fn network_state(sight: Sight<'_>, network: &Object) -> &'static str {
 }
 
 /// A name that clients of the cluster's services look up.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NameView {
     /// The name.

@@ -2,14 +2,14 @@
 
 use cluster_engine::state::{ClusterState, Group, MoveKind, Object, placement};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::Sight;
 use super::sets::names_of;
 use crate::names;
 
 /// A group.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct GroupView {
     /// Its name.
@@ -43,7 +43,8 @@ pub struct GroupView {
 }
 
 /// A move under way.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct MovingView {
     /// Where to.
@@ -127,7 +128,8 @@ fn move_word(kind: MoveKind) -> &'static str {
 }
 
 /// Where a failover would put a group, and why.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct PlacementView {
     /// The node; null when there is none.
@@ -137,7 +139,8 @@ pub struct PlacementView {
 }
 
 /// What was thought of one node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct CandidateView {
     /// The node.

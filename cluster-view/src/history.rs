@@ -6,12 +6,12 @@ use std::str::FromStr;
 use cluster_engine::Time;
 use cluster_engine::{Change, Level, LogPlace, Notice, Processes, Subject};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::{ClusterView, GroupView, NodeView, QuorumView, ResourceView, Sight};
 
 /// Something that happened.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NoticeView {
     /// Place in the replicated log, `<index>.<number>`, the same on every node; null for what only one node saw.
@@ -45,7 +45,8 @@ pub struct NoticeView {
 }
 
 /// A change of state of a notice's subject; without a subject, of the node that tells it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ChangeView {
     /// `State` of a resource, `Owner` of a group, `Member`, `Quorum`, `Pause` or `Process` of a node.
@@ -74,7 +75,8 @@ impl From<&Change> for ChangeView {
 }
 
 /// An insertion parameter of an event.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ParameterView {
     /// What it is: `resource`, `role`, `type`, ...
@@ -91,7 +93,8 @@ fn parameters(notice: &Notice) -> Vec<ParameterView> {
 }
 
 /// What a notice is about.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct SubjectView {
     /// `Node`, `Group`, `Resource` or `ResourceType`.
@@ -174,7 +177,8 @@ impl FromStr for Place {
 }
 
 /// The whole cluster at one moment.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Snapshot {
     /// The cluster.

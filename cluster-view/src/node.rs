@@ -2,12 +2,12 @@
 
 use cluster_engine::state::{ClusterState, DrainStatus, Node, NodeState};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::Sight;
 
 /// A node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NodeView {
     /// Its name.

@@ -9,13 +9,13 @@ use cluster_engine::quorum::{self, NodeVote, Votes, Witness, WitnessVote};
 use cluster_engine::state::{Node, NodeState, ResourceState, WitnessState};
 use cluster_engine::{Millis, NodeId};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::Sight;
 use crate::names;
 
 /// The votes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct QuorumView {
     /// How votes are counted: `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`.
@@ -54,7 +54,8 @@ pub struct QuorumView {
 }
 
 /// A node as a voter.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct VoterView {
     /// The node.
@@ -76,7 +77,8 @@ pub struct VoterView {
 }
 
 /// The witness as a voter.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct WitnessView {
     /// `Disk` or `FileShare`.

@@ -8,7 +8,6 @@ use cluster_engine::state::property::{self, Property};
 use cluster_engine::state::{ClusterState, Object};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use utoipa::ToSchema;
 
 use super::resource::monitor_process;
 use super::{Sight, rfc3339};
@@ -16,7 +15,8 @@ use crate::Vantage;
 use crate::values::{to_json, type_word};
 
 /// A key.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct KeyView {
     /// Its path below the root.
@@ -30,7 +30,8 @@ pub struct KeyView {
 }
 
 /// A value of a key.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct RegistryValue {
     /// Its name; empty for the default value of the key.
@@ -39,7 +40,7 @@ pub struct RegistryValue {
     #[serde(rename = "Type")]
     pub kind: String,
     /// Text, number, list of strings; base64 for all others.
-    #[schema(value_type = serde_json::Value)]
+    #[cfg_attr(feature = "schema", schema(value_type = serde_json::Value))]
     pub value: Json,
 }
 
@@ -65,17 +66,18 @@ impl RegistryValue {
 }
 
 /// A common property of an object.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct PropertyView {
     /// What it is now; null when it is not set and has no default.
-    #[schema(value_type = serde_json::Value)]
+    #[cfg_attr(feature = "schema", schema(value_type = serde_json::Value))]
     pub value: Json,
     /// `REG_SZ`, `REG_DWORD` and so on.
     #[serde(rename = "Type")]
     pub kind: String,
     /// Its default; null when it has none.
-    #[schema(value_type = serde_json::Value)]
+    #[cfg_attr(feature = "schema", schema(value_type = serde_json::Value))]
     pub default: Json,
     /// Only the service sets it.
     pub read_only: bool,

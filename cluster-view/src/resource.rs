@@ -5,13 +5,13 @@ use cluster_engine::Time;
 use cluster_engine::call::MonitorKey;
 use cluster_engine::state::{ClusterState, Group, Resource, ResourceType};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::Sight;
 use crate::names;
 
 /// A resource.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ResourceView {
     /// Its name.
@@ -113,7 +113,8 @@ pub(super) fn monitor_process(sight: Sight<'_>, resource: &Resource) -> Option<u
 }
 
 /// A resource type.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct TypeView {
     /// The exact name.

@@ -4,10 +4,10 @@ use cluster_api::rpc::Kind;
 use cluster_engine::Guid;
 use cluster_engine::state::{ClusterState, Object};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 /// A group set.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct SetView {
     /// Its name.
@@ -21,7 +21,8 @@ pub struct SetView {
 }
 
 /// An affinity rule.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct RuleView {
     /// Its name.

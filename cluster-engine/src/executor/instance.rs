@@ -1,10 +1,38 @@
-//! The calls to one instance.
+//! One instance, and the calls to it.
 
-use super::Instance;
-use crate::Guid;
-use crate::call::EntryPoint;
+use std::sync::Arc;
+
+use super::Open;
+use crate::call::{EntryPoint, MonitorKey, OpenSpec};
 use crate::event::Effect;
-use crate::state::{Resource, ResourceState};
+use crate::state::{Command, Resource, ResourceState};
+use crate::{Guid, Time};
+
+/// What is known of one instance.
+#[derive(Clone, Debug)]
+pub(super) struct Instance {
+    pub(super) monitor: MonitorKey,
+    pub(super) spec: Arc<OpenSpec>,
+    pub(super) open: Open,
+    /// The call that the last attempt to open was for, if it was for one.
+    pub(super) opened_for: Option<u64>,
+    /// The generation of the last call issued for the state.
+    pub(super) generation: u64,
+    /// Something of it may be running.
+    pub(super) is_active: bool,
+    /// Terminate was issued by this node's own decision and has not returned.
+    pub(super) is_ending: bool,
+    /// Since when it should have ended for want of a lease.
+    pub(super) overdue_since: Option<Time>,
+    /// The last arbitration round that Arbitrate was called for.
+    pub(super) round: u64,
+    /// The last call that Cancel was called for.
+    pub(super) cancelled: u64,
+    /// The last drain that it was asked about, and whether it has yet to answer.
+    pub(super) drain: (u64, bool),
+    /// It is pending, and nobody was told so far.
+    pub(super) pending: Option<Box<Command>>,
+}
 
 impl Instance {
     pub(super) fn call(&self, id: Guid, generation: u64, entry: EntryPoint) -> Effect {

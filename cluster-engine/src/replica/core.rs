@@ -2,9 +2,10 @@
 //!
 //! The rest of it stands in `ready.rs` (turning raft-rs's readies into outs) and `asks.rs` (proposals, reads, changes).
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use raft::eraftpb::{Message, MessageType};
 use raft::{Config, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole};
 
 use super::config::{ReplicaConfig, ReplicaError};
@@ -36,9 +37,9 @@ pub struct Replica {
     pub(super) issued: u64,
     pub(super) durable: u64,
     /// For each batch that is not durable: the newest ready of raft-rs that is durable with it.
-    pub(super) riding: BTreeMap<u64, u64>,
+    pub(super) riding: Vec<(u64, u64)>,
     /// Messages that wait for a batch.
-    pub(super) held: VecDeque<(u64, RaftMessage)>,
+    pub(super) held: Vec<(u64, RaftMessage)>,
     /// The newest batch that changed term or vote, and the newest that touched the log.
     pub(super) vote_write: u64,
     pub(super) log_write: u64,
@@ -64,6 +65,8 @@ pub struct Replica {
     snapshot_waits: BTreeMap<u64, u32>,
     /// For how many ticks this replica has led without a vote.
     resigning: Option<u32>,
+    /// Term and index of the last acknowledgement to a leader.
+    acknowledged: (u64, u64),
     last_led: LastLed,
     /// The election time-out.
     wait: usize,
@@ -131,8 +134,8 @@ impl Replica {
             ticks: 0,
             issued: 0,
             durable: 0,
-            riding: BTreeMap::new(),
-            held: VecDeque::new(),
+            riding: Vec::new(),
+            held: Vec::new(),
             vote_write: 0,
             log_write: 0,
             promised,
@@ -147,6 +150,7 @@ impl Replica {
             heard: BTreeMap::new(),
             snapshot_waits: BTreeMap::new(),
             resigning: None,
+            acknowledged: (0, 0),
             last_led,
             wait: 0,
             wait_found_in: None,
@@ -203,7 +207,11 @@ impl Replica {
         self.check_against_log(&message)?;
         let from = message.from;
         let is_fresh = message.term >= self.term();
+        let (is_append, committed) = (message.kind == MessageKind::Append, self.committed());
         let stepped = self.raw.step(message.into_raft());
+        if is_append {
+            self.acknowledge_once(committed);
+        }
         self.set_wait();
         match stepped {
             Ok(()) => {
@@ -214,6 +222,16 @@ impl Replica {
             }
             Err(raft::Error::StepPeerNotFound) => Err(Rejected::Stranger(from)),
             Err(error) => Err(Rejected::Engine(error.to_string())),
+        }
+    }
+
+    /// raft-rs acknowledges an entry again when it hears that it is committed, which is a quarter of all messages. If the first
+    /// acknowledgement was lost, the leader asks after its next heartbeat; that moves no commit index, and is answered.
+    fn acknowledge_once(&mut self, committed_before: u64) {
+        let is_ack = |answer: &&Message| answer.get_msg_type() == MessageType::MsgAppendResponse && !answer.reject;
+        let Some(place) = self.raw.raft.msgs.last().filter(is_ack).map(|ack| (ack.term, ack.index)) else { return };
+        if std::mem::replace(&mut self.acknowledged, place) == place && self.committed() > committed_before {
+            self.raw.raft.msgs.pop();
         }
     }
 
@@ -410,6 +428,9 @@ impl Replica {
     /// Rule 6: a follower whose snapshot was lost would be left alone for ever.
     fn give_up_snapshots(&mut self) {
         let leads = self.raw.raft.state == StateRole::Leader;
+        if !leads && self.snapshot_waits.is_empty() {
+            return;
+        }
         let awaited: BTreeSet<u64> = self
             .raw
             .raft

@@ -22,6 +22,10 @@ pub(super) struct Reads {
 }
 
 impl Reads {
+    pub(super) fn is_idle(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     pub(super) fn gather(&mut self, context: u64) -> Result<(), Refused> {
         if self.waiting.len() >= MAX_WAITING_READS {
             return Err(Refused::TooManyReads);

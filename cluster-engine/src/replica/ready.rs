@@ -25,13 +25,20 @@ impl Replica {
             self.handle(ready);
             self.open_reads();
         }
-        for (context, index) in self.reads.take_ready(self.applied) {
-            self.out.push(Out::ReadReady { context, index });
+        if !self.reads.is_idle() {
+            for (context, index) in self.reads.take_ready(self.applied) {
+                self.out.push(Out::ReadReady { context, index });
+            }
+            self.drop_reads();
         }
-        self.drop_reads();
         self.announce();
         self.set_wait();
         std::mem::take(&mut self.out)
+    }
+
+    /// Has nothing come up since the last drain?
+    pub fn is_drained(&self) -> bool {
+        self.out.is_empty() && self.reads.is_idle() && !self.raw.has_ready()
     }
 
     fn handle(&mut self, mut ready: Ready) {
@@ -47,7 +54,8 @@ impl Replica {
 
         // Rule 5: a ready without writes costs no write but keeps its place.
         if wrote || self.is_waiting_for_disk() {
-            self.riding.insert(self.issued, number);
+            self.riding.pop_if(|(batch, _)| *batch == self.issued);
+            self.riding.push((self.issued, number));
         } else {
             self.raw.on_persist_ready(number);
         }
@@ -133,35 +141,35 @@ impl Replica {
     /// raft-rs's own order is that of a hash map. Behind a disk that is stuck, messages beyond the limit are lost like
     /// any other.
     fn send(&mut self, mut messages: Vec<Message>, batch: u64) {
-        messages.sort_by_key(|message| message.to);
+        if messages.is_empty() {
+            return;
+        }
+        // They are large: this way none is moved more than once.
+        if !messages.is_sorted_by_key(|message| message.to) {
+            messages.sort_by_cached_key(|message| message.to);
+        }
+        self.out.reserve(messages.len() + 1);
         for message in messages.into_iter().filter_map(RaftMessage::from_raft) {
             if batch <= self.durable {
                 self.out.push(Out::Send { to: message.to, message });
             } else if self.held.len() < MAX_HELD_MESSAGES {
-                self.held.push_back((batch, message));
+                self.held.push((batch, message));
             }
         }
     }
 
     /// A batch has become durable: tells raft-rs, finishes an installation, lets go of what waited.
     pub(super) fn pass_on_durable(&mut self, n: u64) {
-        let later = self.riding.split_off(&(n + 1));
-        let done = std::mem::replace(&mut self.riding, later);
-        if let Some((_, number)) = done.last_key_value() {
-            self.raw.on_persist_ready(*number);
+        let done = self.riding.partition_point(|(batch, _)| *batch <= n);
+        if let Some((_, number)) = self.riding.drain(..done).next_back() {
+            self.raw.on_persist_ready(number);
         }
         match self.installing.take() {
             Some((batch, image)) if batch <= n => self.finish_install(image),
             waiting => self.installing = waiting,
         }
-        let held = std::mem::take(&mut self.held);
-        for (batch, message) in held {
-            if batch <= n {
-                self.out.push(Out::Send { to: message.to, message });
-            } else {
-                self.held.push_back((batch, message));
-            }
-        }
+        let free = self.held.extract_if(.., |(batch, _)| *batch <= n);
+        self.out.extend(free.map(|(_, message)| Out::Send { to: message.to, message }));
     }
 
     /// Rule 4: only now may raft-rs count the snapshot as applied.

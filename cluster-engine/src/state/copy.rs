@@ -47,7 +47,7 @@ impl OwnCluster {
             match &entry.body {
                 EntryBody::Data(bytes) => {
                     let batch: LogBatch = read(bytes, entry.index)?;
-                    state.apply(entry.index, &batch);
+                    state.apply_unwatched(entry.index, &batch);
                 }
                 EntryBody::Empty | EntryBody::Change(_) => state.applied = entry.index,
             }
@@ -55,7 +55,7 @@ impl OwnCluster {
         self.change(&mut state);
         let index = copied.last_index();
         let term = copied.hard.term + 1;
-        let data = postcard::to_stdvec(&state).expect("cluster state is serializable");
+        let data = state.to_bytes();
         Ok(Stored {
             hard: HardState { term, vote: 0, commit: index },
             snapshot: SnapshotImage { index, term, voters: self.voters(), data: data.into() },

@@ -20,7 +20,7 @@ type Types = SharedMap<String, ResourceType>;
 impl ClusterState {
     /// Reads all of it.
     pub(super) fn read_configuration(&mut self) {
-        self.config = ClusterConfig::read(&self.hive);
+        self.config = ClusterConfig::read(&self.hive).into();
         for node in self.nodes.values_mut() {
             node.config = NodeConfig::read(&self.hive, node.id);
         }

@@ -44,7 +44,7 @@ impl ClusterState {
     /// Reads the settings of the cluster again.
     pub(super) fn reload_cluster(&mut self) {
         let (detection, groups) = (self.config.detection(), self.resilient(self.groups.values()));
-        self.config = ClusterConfig::read(&self.hive);
+        self.config = ClusterConfig::read(&self.hive).into();
         let until = self.at + Millis(detection.0 * HEARD_AFTER);
         if self.config.detection() < detection {
             let longest = self.longest_detection().max(detection);

@@ -74,14 +74,14 @@ impl ClusterState {
     pub(super) fn note_beginning(&mut self, resource: Guid, now: Time) {
         let Some(group) = self.resources.get(&resource).map(|r| r.group) else { return };
         let runs = self.resources_of(group).any(|r| r.state.is_active());
-        if !runs && self.hive.key(SETS).is_some() {
+        if !runs && self.hive.has_key(SETS) {
             self.later.began.insert(group, now);
         }
     }
 
     /// When the delay of a set is over that a group waits for, or its patience.
     pub(super) fn group_order_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
-        let has_sets = self.hive.key(SETS).is_some();
+        let has_sets = self.hive.has_key(SETS);
         let may_wait = move |group: &&Group| has_sets || !group.config.providers.is_empty();
         let waiting = self.groups.values().filter(may_wait).filter(|group| self.has_waiting(group.id));
         waiting.filter_map(|group| {
@@ -94,7 +94,7 @@ impl ClusterState {
 
     /// Groups that depend on something may go on when time passes, or when this group changes.
     pub(super) fn touch_dependents(&self, changed: Option<Guid>, story: &mut Story) {
-        let has_sets = self.hive.key(SETS).is_some();
+        let has_sets = self.hive.has_key(SETS);
         let may_wait = |group: &&Group| has_sets || !group.config.providers.is_empty();
         for group in self.groups.values().filter(may_wait) {
             if Some(group.id) != changed && self.has_waiting(group.id) {

@@ -120,7 +120,7 @@ fn order(state: &ClusterState, group: &Group) -> Vec<NodeId> {
     let mut rest: Vec<NodeId> =
         state.nodes.keys().copied().filter(|n| *n != group.owner && !order.contains(n)).collect();
     let is_counted = !state.config.orders_by_id;
-    rest.sort_by_key(|n| (state.distance(group, *n), if is_counted { hosted(state, *n) } else { 0 }, *n));
+    rest.sort_by_cached_key(|n| (state.distance(group, *n), if is_counted { hosted(state, *n) } else { 0 }, *n));
     order.extend(rest);
     // The quorum resource goes to where the witness votes already.
     if let Some(host) = quorum_host(state, group)

@@ -46,7 +46,8 @@ pub fn of(object: Kind) -> impl Iterator<Item = &'static Property> {
 /// The value of a DWORD property: what the key of the object has, if it is in range, else the default, else 0.
 #[must_use]
 pub fn dword(values: Values<'_>, object: Kind, name: &str) -> u32 {
-    let property = find(object, name);
+    // The engine spells them as the table does.
+    let property = of(object).find(|property| property.name == name).or_else(|| find(object, name));
     let stored = values.dword(name).filter(|n| property.is_none_or(|p| p.allows(u64::from(*n))));
     stored.unwrap_or_else(|| property.and_then(|p| p.default).and_then(|d| u32::try_from(d).ok()).unwrap_or(0))
 }

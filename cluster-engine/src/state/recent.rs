@@ -40,15 +40,20 @@ fn from_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SharedMap<u64
 
 impl Recent {
     pub(super) fn keep(&mut self, notices: &[Notice]) {
-        for notice in notices.iter().filter(|notice| notice.level > Level::Debug) {
-            let Ok(bytes) = postcard::to_stdvec(notice) else { continue };
-            if bytes.len() <= LONGEST {
-                let number = self.notices.last().map_or(0, |(last, _)| last + 1);
-                self.notices.insert(number, bytes);
-                let first = self.notices.keys().next().copied();
-                first.filter(|_| self.notices.len() > NOTICES).and_then(|first| self.notices.remove(&first));
-                self.last = notice.place;
+        if notices.is_empty() {
+            return;
+        }
+        // From the last one back: of very many, the first would be forgotten at once.
+        let mut room = [0; LONGEST];
+        let write = |notice: &Notice| Some((notice.place, postcard::to_slice(notice, &mut room).ok()?.to_vec()));
+        let told = notices.iter().rev().filter(|notice| notice.level > Level::Debug);
+        for (place, bytes) in told.filter_map(write).take(NOTICES).collect::<Vec<_>>().into_iter().rev() {
+            let number = self.notices.last().map_or(0, |(last, _)| last + 1);
+            self.notices.insert(number, bytes);
+            if let Some(first) = number.checked_sub(NOTICES as u64) {
+                self.notices.remove(&first);
             }
+            self.last = place;
         }
     }
 

@@ -66,12 +66,11 @@ impl ClusterState {
         }
         for Change { path, kind } in changes {
             let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else { continue };
-            if self.hive.value(path, name) == before.value(path, name) {
-                continue;
-            }
             let (top, id) = path.split_once('\\').unwrap_or((path, ""));
             let is = |known: &str, value: &str| {
-                cluster_api::names::same(top, known) && cluster_api::names::same(name, value)
+                cluster_api::names::same(top, known)
+                    && cluster_api::names::same(name, value)
+                    && self.hive.value(path, name) != before.value(path, name)
             };
             if is("", "ClusterInstanceID") || is("Nodes", "NodeName") || is("Nodes", "Address") {
                 let text =

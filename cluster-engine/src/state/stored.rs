@@ -14,6 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::capacity::Capacity;
 use super::cold_start::ColdStart;
+use super::command::LogBatch;
 use super::former::Former;
 use super::functional_level::Programs;
 use super::links::LostLink;
@@ -91,6 +92,38 @@ impl Later {
         let single = until.iter_mut().chain(evicted_at).chain(balance_at).chain(ends);
         let nodes = leaving_until.values_mut().chain(isolated.values_mut());
         single.chain(began.values_mut()).chain(nodes).for_each(|at| *at = *at - ahead);
+    }
+}
+
+impl ClusterState {
+    /// The state as snapshots have it.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).expect("cluster state is serializable")
+    }
+
+    /// Reads the data of a snapshot.
+    ///
+    /// # Errors
+    /// When it is damaged, or a later version wrote it.
+    pub fn from_bytes(bytes: &[u8]) -> Result<ClusterState, postcard::Error> {
+        postcard::from_bytes(bytes)
+    }
+}
+
+impl LogBatch {
+    /// The data of an entry of the log.
+    #[must_use]
+    pub fn to_bytes(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).expect("proposals are serializable")
+    }
+
+    /// Reads the data of an entry.
+    ///
+    /// # Errors
+    /// When it is damaged, or a later version wrote it.
+    pub fn from_bytes(bytes: &[u8]) -> Result<LogBatch, postcard::Error> {
+        postcard::from_bytes(bytes)
     }
 }
 

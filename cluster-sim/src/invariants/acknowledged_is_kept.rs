@@ -1,7 +1,7 @@
 //! `acknowledged_is_kept`: what a client was told is done, is done for ever, and whoever asks afterwards for what is true
 //! now sees it, at whichever node. Forced quorum is the one exception: it may lose what others acknowledged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use cluster_engine::Lineage;
 use cluster_engine::state::ClusterState;
@@ -32,7 +32,6 @@ pub(super) fn has(state: &ClusterState, name: &str) -> bool {
 #[derive(Debug, Default)]
 pub struct Acknowledged {
     pending: BTreeMap<u64, String>,
-    kept: BTreeSet<String>,
     /// In order, so that a reader can say how many there were when it began.
     order: Vec<String>,
     reads: BTreeMap<u64, usize>,
@@ -55,7 +54,7 @@ impl Acknowledged {
     /// How many writes were acknowledged.
     #[must_use]
     pub fn count(&self) -> usize {
-        self.kept.len()
+        self.order.len()
     }
 
     /// How many reads were answered.
@@ -69,7 +68,6 @@ impl Acknowledged {
             // A new line of descent. What the former one acknowledged may be gone, and nothing of it counts any more.
             self.forced = look.world.forced;
             self.lineage = look.world.machines.values().map(|m| m.lineage).max().unwrap_or_default();
-            self.kept.clear();
             self.order.clear();
             self.reads.clear();
         }
@@ -85,10 +83,7 @@ impl Acknowledged {
             if !is_good || !is_line {
                 continue;
             }
-            if let Some(name) = name {
-                self.kept.insert(name.clone());
-                self.order.push(name);
-            }
+            self.order.extend(name);
             let (Some(count), Some(state)) = (read, look.world.state_of(*node)) else { continue };
             self.read += 1;
             // The last ones are those that may be missing.
@@ -102,9 +97,10 @@ impl Acknowledged {
     }
 
     pub(super) fn check(&self, world: &World) -> Result<(), Broken> {
-        for id in world.machines.keys() {
-            let Some(state) = world.state_of(*id) else { continue };
-            if let Some(lost) = self.kept.iter().find(|name| !has(state, name)) {
+        let mut states: Vec<_> = world.machines.keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
+        states.dedup_by_key(|(_, state)| std::ptr::from_ref(*state));
+        for (id, state) in states {
+            if let Some(lost) = self.order.iter().find(|name| !has(state, name)) {
                 let what = format!("the write of '{lost}' was acknowledged and is not on node {id}");
                 return Err(Broken::new("acknowledged_is_kept", what));
             }

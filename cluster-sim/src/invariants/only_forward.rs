@@ -4,7 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use clusreg::SharedMap;
 use cluster_engine::replica::VoterId;
+use cluster_engine::state::Resource;
 use cluster_engine::state::limits::CLOCKS_DIFFER;
 use cluster_engine::{Guid, Lineage, NodeId, Time};
 
@@ -26,7 +28,7 @@ struct Life {
     incarnation: u64,
     applied: u64,
     at: Time,
-    generations: BTreeMap<Guid, u64>,
+    resources: SharedMap<Guid, Resource>,
 }
 
 impl OnlyForward {
@@ -94,14 +96,15 @@ impl OnlyForward {
             return Err(went_back(&format!("cluster time on node {id}"), &life.at.0, &state.at.0));
         }
         life.at = state.at;
-        for resource in state.resources.values() {
-            let before = life.generations.entry(resource.id).or_default();
-            if resource.generation < *before {
+        for pair in life.resources.diff(&state.resources) {
+            if let (Some(before), Some(resource)) = pair
+                && resource.generation < before.generation
+            {
                 let what = format!("the generation of '{}' on node {id}", resource.config.name);
-                return Err(went_back(&what, before, &resource.generation));
+                return Err(went_back(&what, &before.generation, &resource.generation));
             }
-            *before = resource.generation;
         }
+        life.resources = state.resources.clone();
         Ok(())
     }
 }

@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use cluster_engine::state::ClusterState;
-use cluster_engine::{Lineage, LogPlace, Millis, Subject, Time};
+use clusreg::SharedMap;
+use cluster_engine::state::{ClusterState, Resource};
+use cluster_engine::{Engine, Guid, Lineage, LogPlace, Millis, Subject, Time};
 
 use super::{Broken, Look};
 use crate::world::{Seen, World};
@@ -23,9 +24,8 @@ pub struct ThresholdKept {
     restarts: BTreeMap<(Lineage, String), VecDeque<Time>>,
     failovers: BTreeMap<(Lineage, String), VecDeque<Time>>,
     told: BTreeMap<Lineage, LogPlace>,
-    applied: BTreeMap<u32, u64>,
-    /// The failures that a machine remembered last, by machine and name.
-    known: BTreeMap<(u32, String), VecDeque<Time>>,
+    /// What each machine had applied last, and the resources then.
+    known: BTreeMap<u32, (u64, SharedMap<Guid, Resource>)>,
 }
 
 impl ThresholdKept {
@@ -93,14 +93,16 @@ impl ThresholdKept {
     /// remember new failures already; that it remembers none of the former ones so soon means that they were forgotten.
     fn forget(&mut self, world: &World) {
         for machine in world.machines.values() {
-            let Some(state) = world.state_of(machine.id) else { continue };
-            if self.applied.insert(machine.id.0, state.applied) == Some(state.applied) {
+            let Some(state) = machine.engine.as_ref().filter(|e| e.has_state()).map(Engine::state) else { continue };
+            let (applied, known) = self.known.entry(machine.id.0).or_default();
+            if std::mem::replace(applied, state.applied) == state.applied {
                 continue;
             }
-            for resource in state.resources.values() {
-                let name = &resource.config.name;
-                let known = self.known.insert((machine.id.0, name.clone()), resource.failures.clone());
-                let Some(made) = self.restarts.get_mut(&(machine.lineage, name.clone())) else { continue };
+            let known = std::mem::replace(known, state.resources.clone());
+            let counted = self.restarts.iter_mut().filter(|((of, _), made)| *of == machine.lineage && !made.is_empty());
+            for ((_, name), made) in counted {
+                let Some(resource) = state.find_resource(name) else { continue };
+                let known = known.get(&resource.id).map(|known| &known.failures);
                 let is_gone = known.is_some_and(|known| known.iter().all(|at| !resource.failures.contains(at)));
                 let soon = Millis(resource.config.restart_period.0 / SOON);
                 let is_soon = made.back().is_some_and(|last| world.now.since(*last) < soon);

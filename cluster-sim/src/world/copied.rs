@@ -27,7 +27,7 @@ impl World {
         // The cluster goes on; it does not start.
         let mut going_on = state.clone();
         going_on.later.cold.last_start = u64::MAX;
-        let data = Bytes::from(postcard::to_stdvec(&going_on).expect("cluster state is serializable"));
+        let data = Bytes::from(going_on.to_bytes());
         let stored = |data: Bytes, voters: &Voters| Stored {
             hard: HardState { term: 1, vote: 0, commit: index },
             snapshot: SnapshotImage { index, term: 1, voters: voters.clone(), data },

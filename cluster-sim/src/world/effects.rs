@@ -8,6 +8,7 @@ use cluster_engine::{Effect, Event, Guid, Millis, NodeId, PeerBody, PeerMessage}
 use super::happenings::Happening;
 use super::hosted::HostedCall;
 use super::{Seen, World};
+use crate::device::Device;
 use crate::machine::{Behaviour, Report};
 
 /// DeadlockTimeout of simulated resources.
@@ -25,12 +26,13 @@ impl World {
         let Some(engine) = &mut machine.engine else { return };
         self.steps += 1;
         let effects = engine.step(now, event);
+        let incarnation = machine.incarnation;
         self.note_leader(id);
-        let incarnation = self.machines.get(&id).map_or(0, |m| m.incarnation);
         for effect in effects {
+            let may_end = !matches!(effect, Effect::Notice(_) | Effect::Send { .. } | Effect::Call { .. });
             self.carry_out(id, effect);
             // The disk failed and the service is gone: what it still wanted is not done.
-            if self.machines.get(&id).is_none_or(|m| m.engine.is_none() || m.incarnation != incarnation) {
+            if may_end && self.machines.get(&id).is_none_or(|m| m.engine.is_none() || m.incarnation != incarnation) {
                 break;
             }
         }
@@ -68,7 +70,7 @@ impl World {
             Effect::Read { ticket, is_current } => self.seen.push(Seen::Read { node: id, ticket, is_current }),
             Effect::Image { index, state } => {
                 let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
-                let data = postcard::to_stdvec(&*state).expect("cluster state is serializable");
+                let data = state.to_bytes();
                 let event = Box::new(Event::Imaged { index, data: data.into() });
                 self.later(self.now, Happening::Heard { node: id, incarnation, event });
             }
@@ -84,6 +86,8 @@ impl World {
                 assert_eq!(notice.odd_event(), None, "{}", notice.text);
                 self.seen.push(Seen::Notice { node: id, notice });
             }
+            // Simulated resources take no control codes.
+            Effect::Updated(_) => {}
             // Nobody starts services here but the script.
             Effect::Unwell(_) => {}
             Effect::Stopped => {
@@ -147,10 +151,9 @@ impl World {
         if self.sabotage.snapshot_altered && to == ALTERED {
             alter_snapshot(&mut message);
         }
-        for _ in 0..copies {
+        for message in std::iter::repeat_n(message, copies) {
             let delay = Millis(self.dice.between(self.weather.delay_min, self.weather.delay_max));
             if !self.dice.chance(self.weather.loss) {
-                let message = Box::new(message.clone());
                 self.later(self.now + delay, Happening::Message { from, to, message });
             }
         }
@@ -161,7 +164,9 @@ impl World {
         self.note_call(asked_by, id, resource, entry);
         self.runs_changed += 1;
         let mut how = self.behaviours.get(&resource).copied().unwrap_or(self.ordinary);
-        let is_device = self.device_of(asked_by, resource);
+        let is_plain = matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
+        let is_device =
+            if is_plain { self.devices.contains_key(&resource) } else { self.device_of(asked_by, resource) };
         let rules = self.sabotage;
         let Some(machine) = self.machines.get_mut(&id) else { return };
         let incarnation = machine.incarnation;
@@ -217,6 +222,16 @@ impl World {
         let talks = is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
         let delay = if talks { delay + how.late_ms } else { delay };
         let at = self.now + Millis(delay.max(1));
+        if status == Status::Opened {
+            return match self.queue.last_at(at) {
+                Some(Happening::Opened { node: same, incarnation: life, calls })
+                    if (*same, *life) == (node, incarnation) =>
+                {
+                    calls.push((resource, generation));
+                }
+                _other => self.later(at, Happening::Opened { node, incarnation, calls: vec![(resource, generation)] }),
+            };
+        }
         let report = Report { at, resource, generation, status, is_stray: false };
         if talks && (how.twice || how.late_ms > 0) {
             // What the library says once more, whether anybody waits for it or not.
@@ -250,9 +265,9 @@ fn alter_entries(write: &mut Write) {
     let Write::Entries(entries) = write else { return };
     for entry in entries {
         let EntryBody::Data(bytes) = &mut entry.body else { continue };
-        if let Ok(mut batch) = postcard::from_bytes::<LogBatch>(bytes) {
+        if let Ok(mut batch) = LogBatch::from_bytes(bytes) {
             batch.at = batch.at + Millis(1);
-            *bytes = postcard::to_stdvec(&batch).unwrap_or_default().into();
+            *bytes = batch.to_bytes().into();
         }
     }
 }
@@ -261,9 +276,9 @@ fn alter_snapshot(message: &mut PeerMessage) {
     for body in &mut message.said {
         let PeerBody::Raft(raft) = body else { continue };
         let Some(image) = &mut raft.snapshot else { continue };
-        if let Ok(mut state) = postcard::from_bytes::<ClusterState>(&image.data) {
+        if let Ok(mut state) = ClusterState::from_bytes(&image.data) {
             state.done_below.insert((NodeId(0), 0), 1);
-            image.data = postcard::to_stdvec(&state).unwrap_or_default().into();
+            image.data = state.to_bytes().into();
         }
     }
 }

@@ -156,6 +156,7 @@ fn dependent(state: &ClusterState, resource: Guid, host: &Machine) -> Option<Gui
             .any(|set| set.contains(&resource) && !set.iter().any(|other| *other != resource && is_online(other)))
     };
     let runs = |id: &Guid| host.instances.get(id).is_some_and(|i| i.runs);
-    let mut dependents = state.resources.values().filter(|r| needs(r.config.dependencies.sets()));
+    let mut dependents =
+        state.resources_of(state.resources.get(&resource)?.group).filter(|r| needs(r.config.dependencies.sets()));
     dependents.find(|r| runs(&r.id)).map(|r| r.id)
 }

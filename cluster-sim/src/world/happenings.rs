@@ -13,7 +13,7 @@ pub(super) enum Happening {
     Message {
         from: NodeId,
         to: NodeId,
-        message: Box<PeerMessage>,
+        message: PeerMessage,
     },
     Durable {
         node: NodeId,
@@ -24,6 +24,12 @@ pub(super) enum Happening {
         node: NodeId,
         incarnation: u64,
         report: Report,
+    },
+    /// Reports of Open that follow each other, each a resource and a generation: a node that starts opens all there are.
+    Opened {
+        node: NodeId,
+        incarnation: u64,
+        calls: Vec<(Guid, u64)>,
     },
     Wake {
         node: NodeId,
@@ -93,15 +99,14 @@ const ASLEEP: Millis = Millis(20);
 
 impl World {
     pub(super) fn later(&mut self, at: Time, happening: Happening) {
-        self.order += 1;
-        self.queue.insert((at, self.order), happening);
+        self.queue.push(at, happening);
     }
 
     pub(super) fn happen(&mut self, happening: Happening) {
         match happening {
             Happening::Message { from, to, message } => {
                 if self.is_wired(from, to, message.way) && self.is_awake(to) {
-                    self.step(to, Event::Peer { from, message: *message });
+                    self.step(to, Event::Peer { from, message });
                 }
             }
             Happening::Durable { node, incarnation, n } => {
@@ -137,6 +142,16 @@ impl World {
                     let Report { resource, generation, status, .. } = report;
                     self.step(node, Event::Resource { resource, generation, status });
                 }
+            }
+            Happening::Opened { node, incarnation, calls } => {
+                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                if machine.frozen {
+                    return self.later(self.now + ASLEEP, Happening::Opened { node, incarnation, calls });
+                }
+                let open = calls.into_iter().filter(|(resource, _)| machine.instances.contains_key(resource));
+                let events =
+                    open.map(|(resource, generation)| Event::Resource { resource, generation, status: Status::Opened });
+                self.step(node, Event::Several(events.collect()));
             }
             Happening::Wake { node, incarnation } => {
                 let is_due = self.wakes.get(&node).is_some_and(|at| *at <= self.now);

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use clusreg::{Batch, Value};
 use cluster_engine::call::MonitorKey;
-use cluster_engine::state::{Answer, ClusterState, Command};
+use cluster_engine::state::{Answer, ClusterState, Command, Update};
 use cluster_engine::{Guid, Millis, NodeId, NotDone, Refusal, code};
 pub use cluster_fixture::{DISK, Fixture, IP, NOON, SHARE, SITE, WEB};
 use cluster_node::secret::Secret;
@@ -21,15 +21,19 @@ use resapi_sys_mock::codes::control::{
 };
 use resapi_sys_mock::property_list::{self, Format};
 use serde_json::Value as Json;
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 
 use crate::api::{Guard, readers, router_for};
 use crate::requests::door::{Door, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
+
+/// How many updates a listener may fall behind.
+pub const UPDATE_LAG: usize = 64;
 
 /// The door.
 pub struct Fake {
     inner: Mutex<Inner>,
     changed: watch::Sender<u64>,
+    updates: broadcast::Sender<Arc<Update>>,
     vault: Vault,
 }
 
@@ -68,16 +72,23 @@ impl Fake {
             let monitors = BTreeMap::from([(MonitorKey::Shared, 2000 + n)]);
             (NodeId(n), Peer { process_id: Some(1000 + n), api_address: None, monitors })
         });
+        let mut cluster = Fixture::default();
+        cluster.updates.clear();
         let inner = Inner {
             node,
-            cluster: Fixture::default(),
+            cluster,
             vantage,
             peers: peers.collect(),
             stopped: false,
             loses_answers: false,
             log_path: PathBuf::from("/nonexistent/cluster.log"),
         };
-        Arc::new(Fake { inner: Mutex::new(inner), changed: watch::channel(0).0, vault: Vault::new(Secret::draw()) })
+        Arc::new(Fake {
+            inner: Mutex::new(inner),
+            changed: watch::channel(0).0,
+            updates: broadcast::channel(UPDATE_LAG).0,
+            vault: Vault::new(Secret::draw()),
+        })
     }
 
     /// With a disk and a share, both online on n1.
@@ -164,6 +175,7 @@ impl Fake {
     /// Changes something, and wakes who waits for it.
     fn change<R>(&self, change: impl FnOnce(&mut Inner) -> R) -> R {
         let result = change(&mut self.lock());
+        self.lock().cluster.updates.drain(..).for_each(|update| drop(self.updates.send(update)));
         self.changed.send_modify(|n| *n += 1);
         result
     }
@@ -198,6 +210,10 @@ impl Door for Fake {
         Box::pin(async move { if lost { Err(NotDone::unknown("No answer came in time.")) } else { result } })
     }
 
+    fn applied(&self) -> u64 {
+        self.lock().cluster.state.applied
+    }
+
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<Numbered> {
         let inner = self.lock();
         match after {
@@ -208,6 +224,10 @@ impl Door for Fake {
 
     fn changed(&self) -> watch::Receiver<u64> {
         self.changed.subscribe()
+    }
+
+    fn updates(&self) -> broadcast::Receiver<Arc<Update>> {
+        self.updates.subscribe()
     }
 
     /// A library with two properties. It refuses a port above 65535 and stores the rest.

@@ -216,11 +216,14 @@ enum Ended {
 
 /// `tracing` goes to the error output; `RUST_LOG` says what, warnings when it is not set.
 pub fn diagnostics() {
-    let filter = tracing_subscriber::EnvFilter::try_from_default_env().unwrap_or_else(|_| "warn".into());
-    let output = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+    use tracing_subscriber::filter::Targets;
+    use tracing_subscriber::prelude::*;
+    let wanted = std::env::var("RUST_LOG").ok().and_then(|text| text.parse().ok());
+    let filter = wanted.unwrap_or_else(|| Targets::new().with_default(tracing::Level::WARN));
+    let output = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
     // A terminal that was closed takes nothing more, and that is no reason to end. A second call in the same process
     // changes nothing.
-    let _ = output.log_internal_errors(false).try_init();
+    let _ = tracing_subscriber::registry().with(filter).with(output.log_internal_errors(false)).try_init();
 }
 
 /// Starts the service and works until it has stopped, or has to start over.

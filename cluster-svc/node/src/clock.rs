@@ -35,6 +35,11 @@ impl Clock {
         Time(self.start_ms.saturating_add(elapsed))
     }
 
+    /// Time since the start.
+    pub(super) fn elapsed(&self) -> Duration {
+        self.start.elapsed()
+    }
+
     /// When a timer for `at` has to ring; at once when `at` has passed.
     #[must_use]
     pub fn instant(&self, at: Time) -> tokio::time::Instant {

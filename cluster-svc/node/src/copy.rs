@@ -215,7 +215,7 @@ mod tests {
         assert_eq!(survey(&copies), Ok(Survey { has_home: true, ..Survey::default() }));
         let (_, stored) = StoreFile::open(&copies[0].join("store"), after.voter).expect("opened");
         assert_eq!((stored.last_index(), &stored.snapshot.voters), (4, &Voters::new(&[1], &[])));
-        let state: ClusterState = postcard::from_bytes(&stored.snapshot.data).expect("a state");
+        let state = ClusterState::from_bytes(&stored.snapshot.data).expect("a state");
         assert_eq!((state.config.id, state.quorum.lineage), (after.cluster_id(), after.lineage));
         assert_eq!(Identity::load(&folders[0]).expect("loaded"), Some(before), "the original is as it was");
     }

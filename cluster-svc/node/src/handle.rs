@@ -14,7 +14,7 @@ use cluster_engine::Engine;
 use cluster_engine::Notice;
 use cluster_engine::Time;
 use cluster_engine::call::MonitorKey;
-use cluster_engine::state::{Answer, ClusterState, Command};
+use cluster_engine::state::{Answer, ClusterState, Command, Update};
 use cluster_engine::{Guid, NodeId};
 use cluster_engine::{NotDone, Refusal, code};
 use resmon::protocol::LibraryVersion;
@@ -213,6 +213,12 @@ impl NodeHandle {
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<(u64, Arc<Notice>)> {
         self.parts.history.subscribe()
+    }
+
+    /// What each command changes from now on. A subscriber that falls behind hears that it lagged.
+    #[must_use]
+    pub fn updates(&self) -> broadcast::Receiver<Arc<Update>> {
+        self.parts.history.updates()
     }
 
     /// A number that grows whenever anything that a client can see has changed.

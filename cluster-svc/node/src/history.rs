@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use cluster_engine::state::Recent;
+use cluster_engine::state::{Recent, Update};
 use cluster_engine::{LogPlace, Notice};
 use tokio::sync::broadcast;
 
@@ -14,11 +14,14 @@ use tokio::sync::broadcast;
 pub const HISTORY_NOTICES: usize = 10_000;
 /// How many notices a listener may fall behind before it has to ask for the history.
 pub const LISTENER_LAG: usize = 512;
+/// How many updates a listener may fall behind before it misses some.
+const UPDATE_LAG: usize = 4096;
 
 /// The ring and the channel. Shared between the node's task, which tells, and clients, which read.
 pub struct History {
     ring: Mutex<Ring>,
     listeners: broadcast::Sender<(u64, Arc<Notice>)>,
+    updates: broadcast::Sender<Arc<Update>>,
     limit: usize,
 }
 
@@ -34,7 +37,12 @@ impl History {
     #[must_use]
     pub fn new(limit: usize) -> History {
         let ring = Mutex::new(Ring { next: 1, last: None, notices: VecDeque::new() });
-        History { ring, listeners: broadcast::channel(LISTENER_LAG).0, limit }
+        History {
+            ring,
+            listeners: broadcast::channel(LISTENER_LAG).0,
+            updates: broadcast::channel(UPDATE_LAG).0,
+            limit,
+        }
     }
 
     /// Tells what the state remembers and this node has not told: it has just started, or was filled from another one.
@@ -76,6 +84,15 @@ impl History {
             None => ring.notices.len().saturating_sub(limit),
         };
         ring.notices.iter().skip(from).take(limit).cloned().collect()
+    }
+
+    /// Passes an update on to those who listen; none is kept for others.
+    pub(super) fn update(&self, update: &Arc<Update>) {
+        let _ = self.updates.send(Arc::clone(update));
+    }
+
+    pub(super) fn updates(&self) -> broadcast::Receiver<Arc<Update>> {
+        self.updates.subscribe()
     }
 
     /// Every notice from now on.

@@ -34,7 +34,6 @@ use super::monitors::{Monitors, Unserved};
 use super::peers::{PeerTable, Peers};
 use super::pulse::Pulse;
 use super::recorder::{RecordStep, Recorder};
-use super::resource_news::ResourceNews;
 use super::secrets::Secrets;
 use super::store::Store;
 use super::tls::Tls;
@@ -126,10 +125,11 @@ pub(super) struct Node {
     clients: Clients,
     /// Events that came of carrying out effects; stepped before anything else.
     follow_ups: VecDeque<Event>,
+    /// Requests and reports of this turn, which come by the hundred: one step takes them all.
+    gathered: Vec<Event>,
     persisted: u64,
     visible: Option<Visible>,
     monitor_changes: u64,
-    resource_news: ResourceNews,
     /// The addresses that the cluster has agreed upon, as far as they were acted on.
     agreed: BTreeMap<NodeId, String>,
     phase: Phase,
@@ -156,10 +156,10 @@ impl Node {
             parts,
             clients: Clients::default(),
             follow_ups: VecDeque::new(),
+            gathered: Vec::new(),
             persisted: 0,
             visible: None,
             monitor_changes: 0,
-            resource_news: ResourceNews::default(),
             agreed: BTreeMap::new(),
             phase: Phase::Running,
             arbitrating: BTreeSet::new(),
@@ -202,14 +202,16 @@ impl Node {
         let mut gossip = tokio::time::interval(GOSSIP_INTERVAL);
         gossip.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let limit = tokio::time::sleep(Duration::MAX);
-        tokio::pin!(limit);
+        let timer = tokio::time::sleep(Duration::MAX);
+        tokio::pin!(limit, timer);
         let mut phase = self.phase;
         self.settle();
         let mut busy = self.parts.clock.busy();
         loop {
             self.parts.pulse.beat(busy.lap());
             // After a pause of the process time comes first: a lease that ran out is out before old messages are read.
-            if self.parts.engine.next_deadline().is_some_and(|at| at <= self.parts.clock.now()) {
+            let is_due = self.parts.engine.next_deadline().is_some_and(|at| at <= self.parts.clock.now());
+            if is_due || !self.gathered.is_empty() {
                 self.step(Event::Tick);
             }
             if let Some(fault) = self.broken.take() {
@@ -226,6 +228,8 @@ impl Node {
             let ring = self.parts.engine.next_deadline().map(|at| self.parts.clock.instant(at));
             let shortest = self.parts.clock.in_so_long(SHORTEST_TIMER);
             let ring = ring.map_or(shortest + GOSSIP_INTERVAL, |ring| ring.max(shortest));
+            // To move a timer to a later time costs nothing; a new one wakes the event loop.
+            timer.as_mut().reset(ring);
             tokio::select! {
                 changed = progress.changed() => {
                     let now = progress.borrow_and_update().clone();
@@ -249,7 +253,7 @@ impl Node {
                     }
                 }
                 Some(news) = witness_news.recv() => self.witness_says(news),
-                () = tokio::time::sleep_until(ring) => {}
+                () = &mut timer => {}
                 _ = gossip.tick() => self.gossip(),
                 () = &mut limit, if self.phase != Phase::Running => self.limit_reached(),
             }
@@ -330,7 +334,11 @@ impl Node {
     }
 
     /// Steps the engine and carries out what comes of it.
-    fn step(&mut self, event: Event) {
+    fn step(&mut self, mut event: Event) {
+        if !self.gathered.is_empty() {
+            self.gathered.push(event);
+            event = Event::Several(std::mem::take(&mut self.gathered));
+        }
         match self.phase {
             Phase::Running | Phase::Stopping => self.follow_ups.push_back(event),
             Phase::MonitorsEnding | Phase::MonitorsKilled => return,
@@ -351,6 +359,7 @@ impl Node {
             if let Some(event) = recorded {
                 self.record(RecordStep { at: now, event, effects: effects.len() as u32 });
             }
+            self.parts.pulse.has_applied(self.parts.engine.state().applied);
             for effect in effects {
                 self.carry_out(effect);
             }
@@ -372,9 +381,6 @@ impl Node {
             Effect::Send { to, message } => self.parts.peers.send_message(to, message),
             Effect::Call { resource, monitor, generation, entry } => {
                 self.follow_arbitration(resource, &entry);
-                if entry == EntryPoint::Close {
-                    self.tell_deletion(resource);
-                }
                 if entry == EntryPoint::Online {
                     self.ask_characteristics(resource);
                 }
@@ -410,6 +416,7 @@ impl Node {
             Effect::WitnessEnd => self.parts.witness.end(),
             Effect::Rejoin { lineage, via } => self.start_over(lineage, via),
             Effect::Notice(notice) => self.tell(notice),
+            Effect::Updated(update) => self.tell_update(&update),
             Effect::Unwell(why) => self.unwell = Some(why),
             Effect::Stopped => self.phase = Phase::MonitorsEnding,
         }
@@ -441,7 +448,6 @@ impl Node {
         if is_news {
             self.parts.log.limit(&self.parts.engine.state().config);
             self.parts.history.catch_up(&self.parts.engine.state().later.recent);
-            self.tell_resource_news();
             self.follow_addresses();
             self.follow_secret();
         }

@@ -1,4 +1,4 @@
-//! How long the node's thread was busy without a look at its inbox and its timers.
+//! What clients read of the node's thread without asking it: how far it is, and how long it was busy without a look at its inbox and its timers.
 //!
 //! Heartbeats and leases hang on that thread: whatever keeps it busy for long makes the others believe that the node is
 //! gone. The time is counted in processor time of the thread, so that a machine that is busy otherwise is not blamed on us.
@@ -14,9 +14,20 @@ pub const LIMITS_MS: [u64; 5] = [10, 30, 100, 300, 1000];
 pub struct Pulse {
     /// How many spans were longer than each limit.
     longer: [AtomicU64; LIMITS_MS.len()],
+    applied: AtomicU64,
 }
 
 impl Pulse {
+    pub(super) fn has_applied(&self, index: u64) {
+        self.applied.store(index, Ordering::Release);
+    }
+
+    /// The last entry of the log that was applied. It is set before the commands in that entry are answered.
+    #[must_use]
+    pub fn applied(&self) -> u64 {
+        self.applied.load(Ordering::Acquire)
+    }
+
     /// The thread was busy for so long.
     pub(super) fn beat(&self, busy: Duration) {
         for (limit, count) in LIMITS_MS.iter().zip(&self.longer) {

@@ -5,12 +5,13 @@
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clusreg::store::{Db, HiveStore, StoreError};
 use cluster_engine::replica::SnapshotImage;
 use cluster_engine::state::ClusterState;
 
+use super::clock::Clock;
 use super::log::LogWriter;
 
 /// The copy in sled, and the one as text.
@@ -42,7 +43,7 @@ impl ReadableCopy {
             let _ending = ending;
             let mut files = Files { folder, hive: None };
             while rings.recv().is_ok() {
-                let begun = Instant::now();
+                let begun = Clock::start();
                 while rings.recv_timeout(PAUSE.saturating_sub(begun.elapsed())).is_ok() {}
                 let image = taken.lock().unwrap_or_else(PoisonError::into_inner).take();
                 if let Some(Err(error)) = image.map(|image| files.write(&image.data)) {
@@ -74,7 +75,7 @@ struct Files {
 
 impl Files {
     fn write(&mut self, state: &[u8]) -> Result<(), String> {
-        let state: ClusterState = postcard::from_bytes(state).map_err(|error| error.to_string())?;
+        let state = ClusterState::from_bytes(state).map_err(|error| error.to_string())?;
         clusreg::store::export_to(&state.hive, &self.folder.join(EXPORT_FILE)).map_err(|error| error.to_string())?;
         let mut hive = match self.hive.take() {
             Some(hive) => hive,
@@ -106,7 +107,7 @@ mod tests {
         let mut state = ClusterState::empty();
         let batch = clusreg::Batch::at("").set_value("ClusterName", clusreg::Value::sz(name));
         state.hive.apply(&batch, clusreg::FileTime(1)).expect("a good batch");
-        let data = postcard::to_stdvec(&state).expect("plain values").into();
+        let data = state.to_bytes().into();
         SnapshotImage { index: 1, term: 1, voters: Voters::new(&[1], &[]), data }
     }
 

@@ -407,11 +407,11 @@ pub fn functional_level() -> FunctionalLevel {
 /// A newer program may have written what this one does not know.
 fn check_version(folder: &Path, stored: &Stored) -> Result<(), StoreFailure> {
     let (image, known) = (&stored.snapshot.data, functional_level());
-    let state = postcard::from_bytes::<ClusterState>(image).ok();
+    let state = ClusterState::from_bytes(image).ok();
     let level = state.as_ref().map(|state| state.later.programs.level);
     let is_state = image.is_empty() || level.is_some_and(|level| level <= known);
     let is_batch = |entry: &LogEntry| match &entry.body {
-        EntryBody::Data(bytes) => postcard::from_bytes::<LogBatch>(bytes).is_ok(),
+        EntryBody::Data(bytes) => LogBatch::from_bytes(bytes).is_ok(),
         EntryBody::Empty | EntryBody::Change(_) => true,
     };
     if is_state && stored.entries.iter().all(is_batch) {
@@ -459,7 +459,7 @@ mod tests {
         let identity = form(&folders, "n1", "CL", "127.0.0.1:1", properties, Time(1_700_000_000_000)).expect("formed");
         assert_eq!(Identity::load(&folders.directory).expect("loaded"), Some(identity.clone()));
         let (_, stored) = StoreFile::open(&folders.store, identity.voter).expect("opened");
-        let state: cluster_engine::state::ClusterState = postcard::from_bytes(&stored.snapshot.data).expect("a state");
+        let state = ClusterState::from_bytes(&stored.snapshot.data).expect("a state");
         assert_eq!(state.config.name, "CL");
         assert_eq!(state.config.heartbeat_delay.0, 250);
         assert_eq!(state.config.id, identity.cluster_id());

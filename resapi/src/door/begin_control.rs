@@ -41,7 +41,7 @@ fn later(
         let code = answer(&buffers);
         end.end(code);
     };
-    match std::thread::Builder::new().name("control".into()).spawn(body) {
+    match std::thread::Builder::new().name("control".into()).spawn(Box::new(body) as Box<dyn FnOnce() + Send>) {
         Ok(_runs_by_itself) => 0,
         Err(_) => {
             // SAFETY: as above.

@@ -9,8 +9,9 @@ use resapi_sys_mock::codes::win32::{
 use resapi_sys_mock::property_list::{self, Value, syntax};
 use resapi_sys_mock::wide;
 
+use super::declared::Declared;
 use super::guarded;
-use crate::{Control, Failure, Properties, Property, Required, ResourceClass, ResourceType};
+use crate::{Control, Failure, Properties, Property, Required, ResourceClass};
 
 /// Most properties in one SET or VALIDATE list.
 const SET_MAX_PROPERTIES: usize = 1_000;
@@ -48,7 +49,8 @@ pub(super) fn from_type(answer: Control) -> Result<Answer, Failure> {
 }
 
 /// The codes of a resource that the door answers; `None` leaves the code to the type.
-pub(super) fn resource_control<T: ResourceType>(
+pub(super) fn resource_control(
+    of: &Declared,
     properties: &Properties,
     is_in_service: bool,
     code: u32,
@@ -64,25 +66,21 @@ pub(super) fn resource_control<T: ResourceType>(
             accept(properties, input).map(|_changes| Answer::code(ERROR_SUCCESS))
         }
         CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES => set(properties, is_in_service, input),
-        CLUSCTL_RESOURCE_GET_CLASS_INFO => Ok(class_info(T::CLASS)),
-        CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES if !T::REQUIRED_DEPENDENCIES.is_empty() => {
-            Ok(dependencies(T::REQUIRED_DEPENDENCIES))
-        }
+        CLUSCTL_RESOURCE_GET_CLASS_INFO => Ok(class_info(of.class)),
+        CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES if !of.required.is_empty() => Ok(dependencies(of.required)),
         _ => return None,
     })
 }
 
 /// The codes of a resource type: those of the door, then the type's own.
-pub(super) fn type_control<T: ResourceType>(code: u32, input: &[u8]) -> Answer {
+pub(super) fn type_control(of: &Declared, code: u32, input: &[u8]) -> Answer {
     match code {
         CLUSCTL_RESOURCE_TYPE_UNKNOWN => Answer::code(ERROR_SUCCESS),
-        CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS => formats(T::PROPERTIES),
-        CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO => class_info(T::CLASS),
-        CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES if !T::REQUIRED_DEPENDENCIES.is_empty() => {
-            dependencies(T::REQUIRED_DEPENDENCIES)
-        }
+        CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS => formats(of.properties),
+        CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO => class_info(of.class),
+        CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES if !of.required.is_empty() => dependencies(of.required),
         _ => {
-            let answer = guarded("type_control", || T::type_control(code, input)).and_then(from_type);
+            let answer = guarded("type_control", || (of.type_control)(code, input)).and_then(from_type);
             // A type has no log of its own: the code says what it can.
             answer.unwrap_or_else(|failure| Answer::code(failure.code))
         }

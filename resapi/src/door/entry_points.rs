@@ -10,17 +10,22 @@ use resapi_sys_mock::codes::win32::{
 use resapi_sys_mock::wide;
 
 use super::controls::Answer;
+use super::declared::Declared;
 use super::host::host;
-use super::instance::{Instance, Live};
+use super::instance::Instance;
 use super::monitor::QuorumLost;
 use super::{controls, guarded, live};
 use crate::{Request, ResourceType};
 
 pub(super) unsafe extern "system" fn open<T: ResourceType>(name: LPCWSTR, key: HKEY, handle: RESOURCE_HANDLE) -> RESID {
+    // SAFETY: the monitor promises NULL or NUL-terminated UTF-16.
+    open_as(Declared::of::<T>(), unsafe { wide::read(name) }, key, handle)
+}
+
+fn open_as(of: &'static Declared, name: Option<String>, key: HKEY, handle: RESOURCE_HANDLE) -> RESID {
     let opened = guarded("Open", || {
-        // SAFETY: the monitor promises NULL or NUL-terminated UTF-16.
-        let name = unsafe { wide::read(name) }.ok_or(ERROR_INVALID_PARAMETER)?;
-        Instance::<T>::open(name, key as usize, handle).map(live::enter).map_err(|failure| failure.code)
+        let name = name.ok_or(ERROR_INVALID_PARAMETER)?;
+        Instance::open(of, name, key as usize, handle).map(live::enter).map_err(|failure| failure.code)
     });
     let code = match opened {
         Ok(Ok(id)) => return id as RESID,
@@ -164,14 +169,16 @@ pub(super) unsafe extern "system" fn type_control<T: ResourceType>(
     guarded("ResourceTypeControl", || {
         // SAFETY: as in `resource_control`.
         unsafe {
-            exchange(input, input_size, output, output_size, returned, |input| controls::type_control::<T>(code, input))
+            exchange(input, input_size, output, output_size, returned, |input| {
+                controls::type_control(Declared::of::<T>(), code, input)
+            })
         }
     })
     .unwrap_or(ERROR_EXCEPTION_IN_RESOURCE_CALL)
 }
 
 /// Calls a method of a live instance; 6 when there is none with this number.
-fn with(resource: RESID, entry_point: &str, body: impl FnOnce(Arc<dyn Live>) -> u32) -> u32 {
+fn with(resource: RESID, entry_point: &str, body: impl FnOnce(Arc<Instance>) -> u32) -> u32 {
     guarded(entry_point, || match live::find(resource as usize) {
         Some(instance) => body(instance),
         None => ERROR_INVALID_HANDLE,

@@ -17,38 +17,23 @@ use resapi_sys_mock::abi::{
 use resapi_sys_mock::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_SUCCESS};
 
 use super::controls::{self, Answer};
+use super::declared::{Declared, Methods};
 use super::guarded;
 use super::host::host;
 use super::monitor::{Monitor, QuorumLost};
 use crate::progress::{Request, Run};
-use crate::{Context, Failure, Progress, Properties, RegistryKey, ResourceType};
+use crate::{Context, Failure, Progress, Properties, RegistryKey};
 
 /// How long `Terminate` and `Close` wait for a worker that was asked to stop.
 const STOP_WAIT: Duration = Duration::from_millis(2_000);
 /// How often a worker that waits for the one before looks whether it should stop itself.
 const TURN_WAIT: Duration = Duration::from_millis(50);
 
-/// What can be done with a live instance of any type.
-pub(super) trait Live: Send + Sync {
-    fn handle(&self) -> RESOURCE_HANDLE;
-    fn online(self: Arc<Self>, request: Request) -> u32;
-    fn offline(self: Arc<Self>, request: Request) -> u32;
-    fn cancel(&self);
-    /// The answer to this code takes long, so it is given later where the interface can do that.
-    fn is_slow(&self, code: u32) -> bool;
-    fn terminate(&self);
-    fn looks_alive(&self) -> bool;
-    fn is_alive(&self) -> bool;
-    fn arbitrate(&self, lost: QuorumLost) -> u32;
-    fn release(&self) -> u32;
-    fn control(&self, code: u32, input: &[u8]) -> Answer;
-    fn close(self: Arc<Self>);
-}
-
-/// An instance of one resource type.
-pub(super) struct Instance<T: ResourceType> {
+/// An instance of any resource type.
+pub(super) struct Instance {
     /// `None` only while `close` takes it.
-    resource: Option<T>,
+    resource: Option<Box<dyn Methods>>,
+    of: &'static Declared,
     context: Context,
     handle: RESOURCE_HANDLE,
     work: Mutex<Work>,
@@ -86,22 +71,29 @@ impl Way {
     }
 }
 
-impl<T: ResourceType> Instance<T> {
+impl Instance {
     /// Creates the instance, offline. Failures are logged here.
-    pub(super) fn open(name: String, key: usize, handle: RESOURCE_HANDLE) -> Result<Arc<dyn Live>, Failure> {
+    pub(super) fn open(
+        of: &'static Declared,
+        name: String,
+        key: usize,
+        handle: RESOURCE_HANDLE,
+    ) -> Result<Arc<Instance>, Failure> {
         let monitor = Monitor::of(handle);
         let host = host();
         let key = host.filter(|_| key != 0).map(|host| RegistryKey::duplicate(host, key)).transpose();
         let key = key.inspect_err(|failure| monitor.log(LOG_ERROR, &format!("Open failed: {failure}")))?;
-        let properties = Properties::new(T::PROPERTIES, T::ACCEPTS_UNKNOWN_PROPERTIES, key.clone());
-        let context = Context::new(name, T::NAME, monitor, properties, key, host);
+        let properties = Properties::new(of.properties, of.accepts_unknown, key.clone());
+        let context = Context::new(name, of.name, monitor, properties, key, host);
         if let Err(failure) = context.properties().refresh() {
             // Not a reason to refuse the instance: it must stay possible to set the property right.
             context.log().warning(format_args!("opened with defaults: {failure}"));
         }
-        let opened = guarded("Open", || T::open(context.clone())).and_then(|opened| opened);
+        let opened = guarded("Open", || (of.open)(context.clone())).and_then(|opened| opened);
         match opened {
-            Ok(resource) => Ok(Arc::new(Self { resource: Some(resource), context, handle, work: Mutex::default() })),
+            Ok(resource) => {
+                Ok(Arc::new(Self { resource: Some(resource), of, context, handle, work: Mutex::default() }))
+            }
             Err(failure) => {
                 context.log().error(format_args!("Open failed: {failure}"));
                 Err(failure)
@@ -109,8 +101,8 @@ impl<T: ResourceType> Instance<T> {
         }
     }
 
-    fn resource(&self) -> &T {
-        self.resource.as_ref().expect("only drop takes it, and nobody can call any more then")
+    fn resource(&self) -> &dyn Methods {
+        self.resource.as_deref().expect("only drop takes it, and nobody can call any more then")
     }
 
     fn work(&self) -> MutexGuard<'_, Work> {
@@ -118,7 +110,7 @@ impl<T: ResourceType> Instance<T> {
     }
 
     /// Runs a method that answers with a result; logs a failure and returns its code.
-    fn answer(&self, entry_point: &str, body: impl FnOnce(&T) -> Result<(), Failure>) -> u32 {
+    fn answer(&self, entry_point: &str, body: impl FnOnce(&dyn Methods) -> Result<(), Failure>) -> u32 {
         match guarded(entry_point, || body(self.resource())).and_then(|result| result) {
             Ok(()) => ERROR_SUCCESS,
             Err(failure) => {
@@ -216,30 +208,32 @@ impl<T: ResourceType> Instance<T> {
     }
 }
 
-impl<T: ResourceType> Live for Instance<T> {
-    fn handle(&self) -> RESOURCE_HANDLE {
+/// The entry points.
+impl Instance {
+    pub(super) fn handle(&self) -> RESOURCE_HANDLE {
         self.handle
     }
 
-    fn online(self: Arc<Self>, request: Request) -> u32 {
+    pub(super) fn online(self: Arc<Self>, request: Request) -> u32 {
         self.start(Way::Online, request)
     }
 
-    fn offline(self: Arc<Self>, request: Request) -> u32 {
+    pub(super) fn offline(self: Arc<Self>, request: Request) -> u32 {
         self.start(Way::Offline, request)
     }
 
-    fn cancel(&self) {
+    pub(super) fn cancel(&self) {
         if let Some(run) = self.work().run.clone() {
             run.cancel();
         }
     }
 
-    fn is_slow(&self, code: u32) -> bool {
-        T::SLOW_CONTROLS.contains(&code)
+    /// The answer to this code takes long, so it is given later where the interface can do that.
+    pub(super) fn is_slow(&self, code: u32) -> bool {
+        self.of.slow_controls.contains(&code)
     }
 
-    fn terminate(&self) {
+    pub(super) fn terminate(&self) {
         let run = self.work().run.clone();
         if let Some(run) = &run {
             run.request_end();
@@ -256,7 +250,7 @@ impl<T: ResourceType> Live for Instance<T> {
         self.work().is_in_service = false;
     }
 
-    fn looks_alive(&self) -> bool {
+    pub(super) fn looks_alive(&self) -> bool {
         if self.context.fired().is_some() {
             return false;
         }
@@ -269,14 +263,14 @@ impl<T: ResourceType> Live for Instance<T> {
         }
     }
 
-    fn is_alive(&self) -> bool {
+    pub(super) fn is_alive(&self) -> bool {
         if self.context.fired().is_some() {
             return false;
         }
-        self.answer("IsAlive", T::is_alive) == ERROR_SUCCESS
+        self.answer("IsAlive", |resource| resource.is_alive()) == ERROR_SUCCESS
     }
 
-    fn arbitrate(&self, lost: QuorumLost) -> u32 {
+    pub(super) fn arbitrate(&self, lost: QuorumLost) -> u32 {
         // Other nodes may have set the properties since this one opened the resource, which was never online here.
         let is_in_service = self.work().is_in_service;
         if let Err(failure) = if is_in_service { Ok(()) } else { self.context.properties().refresh() } {
@@ -285,16 +279,16 @@ impl<T: ResourceType> Live for Instance<T> {
         self.answer("Arbitrate", |resource| resource.arbitrate(lost))
     }
 
-    fn release(&self) -> u32 {
-        self.answer("Release", T::release)
+    pub(super) fn release(&self) -> u32 {
+        self.answer("Release", |resource| resource.release())
     }
 
-    fn control(&self, code: u32, input: &[u8]) -> Answer {
+    pub(super) fn control(&self, code: u32, input: &[u8]) -> Answer {
         let is_in_service = self.work().is_in_service;
-        let own = controls::resource_control::<T>(self.context.properties(), is_in_service, code, input);
+        let own = controls::resource_control(self.of, self.context.properties(), is_in_service, code, input);
         let answer = match own {
             Some(answer) => answer,
-            None => guarded("control", || self.resource().control(code, input)).and_then(controls::from_type),
+            None => guarded("control", || self.resource().control(code, input)).and_then(|answer| answer),
         };
         answer.unwrap_or_else(|failure| {
             self.context.log().warning(format_args!("control code {} refused: {failure}", controls::name(code)));
@@ -302,7 +296,7 @@ impl<T: ResourceType> Live for Instance<T> {
         })
     }
 
-    fn close(self: Arc<Self>) {
+    pub(super) fn close(self: Arc<Self>) {
         let needs_terminate = self.work().is_in_service;
         if needs_terminate {
             self.terminate();
@@ -313,7 +307,7 @@ impl<T: ResourceType> Live for Instance<T> {
     }
 }
 
-impl<T: ResourceType> Drop for Instance<T> {
+impl Drop for Instance {
     fn drop(&mut self) {
         let Some(resource) = self.resource.take() else { return };
         if let Err(failure) = guarded("close", || resource.close()) {

@@ -10,6 +10,7 @@
 
 mod begin_control;
 mod controls;
+mod declared;
 pub(crate) mod drive;
 mod entry_points;
 pub(crate) mod host;

@@ -56,14 +56,15 @@ fn reply(question: Question, place: &mut Option<Session>) -> Result<Json, Refusa
         }
         Question::OpenState { state, seed, story } => {
             let bytes = BASE64.decode(state).map_err(|error| unfit(error.to_string()))?;
-            let state = postcard::from_bytes(&bytes).map_err(|error| unfit(error.to_string()))?;
+            let state =
+                cluster_engine::state::ClusterState::from_bytes(&bytes).map_err(|error| unfit(error.to_string()))?;
             let opened = Session::of_state(seed, &state, &story).map_err(|failure| unfit(failure.to_string()))?;
             return json(&place.insert(opened).progress());
         }
         Question::Read { files, rename } => {
             let imported = read(&files, rename)?;
             let (state, problem) = match cluster_of(&imported.document) {
-                Ok(state) => (Some(postcard::to_allocvec(&state).map_err(|error| unfit(error.to_string()))?), None),
+                Ok(state) => (Some(state.to_bytes()), None),
                 Err(problems) => (None, Some(lines(&problems))),
             };
             return Ok(json!({

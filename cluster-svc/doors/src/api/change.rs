@@ -122,6 +122,9 @@ impl Api {
     /// The answer to what is done, once the object has come to rest, or the time is over; at once without a time. It is done
     /// whatever happens to this node from here on, so there is no error.
     pub(super) async fn settled(&self, changed: Changed, wait: Option<u32>) -> Accepted {
+        if changed == Changed::Setting {
+            return Accepted::at(self.door.applied());
+        }
         let mut news = self.door.changed();
         news.borrow_and_update();
         let mut known = Accepted::unseen(changed);

@@ -99,16 +99,21 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
     type Rejection = Refused;
 
     async fn from_request(request: Request, _: &S) -> Result<Body<T>, Refused> {
-        let bytes = read(request, BODY_BYTES).await?;
-        let text: &[u8] = if bytes.iter().all(u8::is_ascii_whitespace) { b"{}" } else { &bytes };
-        serde_json::from_slice(text).map(Body).map_err(|e| {
-            let (code, what) = match e.classify() {
-                Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not say what this request takes"),
-                Category::Syntax | Category::Eof | Category::Io => (code::ERROR_INVALID_DATA, "The body is not JSON"),
-            };
-            Refusal::new(code, format!("{what}: {e}. See /api/v1/openapi.json.")).into()
-        })
+        Ok(Body(parse(&read(request, BODY_BYTES).await?)?))
     }
+}
+
+/// A body as JSON. An empty one counts as `{}`.
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
+    serde_json::from_slice(if body.trim_ascii().is_empty() { b"{}" } else { body }).map_err(unfit)
+}
+
+fn unfit(error: serde_json::Error) -> Refusal {
+    let (code, what) = match error.classify() {
+        Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not say what this request takes"),
+        Category::Syntax | Category::Eof | Category::Io => (code::ERROR_INVALID_DATA, "The body is not JSON"),
+    };
+    Refusal::new(code, format!("{what}: {error}. See /api/v1/openapi.json."))
 }
 
 /// The body as it is, of at most so many bytes.

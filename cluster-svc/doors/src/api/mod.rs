@@ -131,12 +131,6 @@ impl Api {
         let write = move || write(Sight { state: &state, vantage: &vantage, facts: &facts, peers: &peers });
         Ok(bulk::make(about, write).await?)
     }
-
-    /// A list of many objects, as JSON.
-    async fn list<T: Serialize>(&self, view: impl FnOnce(Sight<'_>) -> T + Send + 'static) -> Answered<Response> {
-        let bytes = self.survey(move |sight| json(&view(sight))).await?;
-        Ok(answer("application/json", bytes))
-    }
 }
 
 /// Views have nothing that JSON does not know.

@@ -8,16 +8,14 @@ use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use cluster_engine::{Refusal, code};
-use rust_embed::RustEmbed;
 
 use super::PREFIX;
 use super::refused::Refused;
 
 /// What the page's build has made, each file under its name and compressed where that makes it smaller. Empty when it was not built.
-#[derive(RustEmbed)]
-#[folder = "$OUT_DIR/page"]
-#[allow_missing = true]
-struct Dist;
+static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
+
+const UNKNOWN_TYPE: &str = "application/octet-stream";
 
 /// The page of the page: every address of the dashboard shows it.
 const INDEX: &str = "index.html";
@@ -36,7 +34,7 @@ To get it, install Node.js 20 or newer and build again: <code>cargo build</code>
 /// A text that the page's build has made, by its name; none when the page was not built.
 #[must_use]
 pub fn page_text(name: &str) -> Option<String> {
-    String::from_utf8(plain(Dist::get(name)?.data).into_owned()).ok()
+    String::from_utf8(plain(file(name)?).into_owned()).ok()
 }
 
 /// Serves the dashboard at every address that is not part of the API. Used by nodes and by the lab's front.
@@ -57,18 +55,33 @@ async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if uri.path().starts_with(PREFIX) {
         return no_such_route(uri).await;
     }
-    if let Some(file) = Dist::get(path).filter(|_| path != INDEX) {
+    if let Some(file) = file(path).filter(|_| path != INDEX) {
         // Vite puts a hash of the content into the names below assets: they never change.
         let is_hashed = path.starts_with("assets/");
         let cache = if is_hashed { "public, max-age=31536000, immutable" } else { "no-cache" };
-        return asset(file.metadata.mimetype(), file.data, cache, &headers);
+        return asset(media_type(path), file, cache, &headers);
     }
     if path.starts_with("assets/") {
         return (StatusCode::NOT_FOUND, "The dashboard was built anew. Load the page again.\n").into_response();
     }
-    match Dist::get(INDEX) {
-        Some(file) => asset(file.metadata.mimetype(), file.data, "no-cache", &headers),
+    match file(INDEX) {
+        Some(file) => asset(media_type(INDEX), file, "no-cache", &headers),
         None => ([(header::CACHE_CONTROL, "no-cache")], sheet("", PLAIN)).into_response(),
+    }
+}
+
+fn file(name: &str) -> Option<Cow<'static, [u8]>> {
+    FILES.iter().find(|(known, _)| *known == name).map(|(_, data)| Cow::Borrowed(*data))
+}
+
+fn media_type(name: &str) -> &'static str {
+    match name.rsplit('.').next() {
+        Some("html") => "text/html",
+        Some("js") => "text/javascript",
+        Some("css") => "text/css",
+        Some("svg") => "image/svg+xml",
+        Some("wasm") => "application/wasm",
+        _ => UNKNOWN_TYPE,
     }
 }
 
@@ -125,6 +138,11 @@ async fn no_such_route(uri: Uri) -> Response {
 mod tests {
     use super::*;
     use std::io::Write;
+
+    #[test]
+    fn browsers_are_told_what_each_file_is() {
+        FILES.iter().for_each(|(name, _)| assert_ne!(media_type(name), UNKNOWN_TYPE, "{name}"));
+    }
 
     #[tokio::test]
     async fn who_takes_gzip_gets_what_the_build_has_compressed() {

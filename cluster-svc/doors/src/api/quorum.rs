@@ -221,7 +221,7 @@ fn suits(model: Option<Model>, kind: Witness, name: &str) -> Result<(), Refusal>
 pub(super) async fn state(State(api): State<Api>, Asked(Nothing {}): Asked<Nothing>) -> Answered<Response> {
     let state = api.door.look().await?.state;
     let (version, about) = (state.applied, state.hive.bytes() + state.resources.len() * OBJECT_BYTES);
-    let write = move || postcard::to_stdvec(&*state).expect("cluster state is serializable");
+    let write = move || state.to_bytes();
     let image = api.shelf.share("state", version, about, write).await?;
     Ok(([(VERSION, env!("CARGO_PKG_VERSION"))], answer("application/octet-stream", image)).into_response())
 }

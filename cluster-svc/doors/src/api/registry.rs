@@ -14,7 +14,7 @@ use cluster_engine::{Refusal, code};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::change::{AcceptedAnswer, Plan};
+use super::change::AcceptedAnswer;
 use super::extract::{Asked, Body, check_wait, read};
 use super::refused::{Answered, Refused};
 use super::values::{from_json, sentence, type_of_word};
@@ -226,7 +226,8 @@ pub(super) async fn delete(
 }
 
 async fn commit(api: &Api, wait: Option<u32>, batch: Batch) -> Answered<AcceptedAnswer> {
-    api.change(wait, move |_| Ok(Plan::setting(Command::Registry { batch }))).await
+    api.submit(Command::Registry { batch }).await?;
+    Ok(AcceptedAnswer(api.settled(Changed::Setting, wait).await))
 }
 
 fn check_count(count: usize) -> Result<(), Refusal> {

@@ -7,12 +7,11 @@
 use std::any::TypeId;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use axum::Json;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::middleware::from_fn;
-use axum::response::Response;
 use axum::routing::{MethodFilter, MethodRouter, on};
 use cluster_engine::Refusal;
 use cluster_engine::state::ClusterState;
@@ -22,12 +21,12 @@ use utoipa::ToSchema;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::Schema;
 
-use super::change::{AcceptedAnswer, Plan};
-use super::extract::{Asked, At, Body, Nothing, Waiting};
+use super::change::Plan;
+use super::extract::{self, Asked, At, BODY_BYTES, Nothing, Waiting};
 use super::properties::Given;
 use super::refused::Answered;
 use super::views::Sight;
-use super::{Api, current};
+use super::{Api, answer, current, json};
 
 /// A route.
 pub(super) struct Row {
@@ -149,7 +148,10 @@ pub(super) enum By {
 
 /// A route with a handler of its own. More is said with [`Row::takes`] and its kin.
 pub(super) fn row<T: 'static>(method: Method, path: &str, summary: &str, by: By, handler: impl Handler<T, Api>) -> Row {
-    let route = on(method.filter(), handler);
+    routed(method, path, summary, by, on(method.filter(), handler))
+}
+
+fn routed(method: Method, path: &str, summary: &str, by: By, route: MethodRouter<Api>) -> Row {
     let route = match by {
         By::Truth => route.layer(from_fn(current::read)),
         By::TruthAlone => route.layer(from_fn(current::change)),
@@ -193,7 +195,7 @@ fn names<const N: usize>(all: &[String]) -> [&str; N] {
 pub(super) fn see<const N: usize, T>(
     path: &str,
     summary: &str,
-    view: impl Fn(Sight<'_>, [&str; N]) -> Result<T, Refusal> + Clone + Send + Sync + 'static,
+    view: impl Fn(Sight<'_>, [&str; N]) -> Result<T, Refusal> + Send + Sync + 'static,
 ) -> Row
 where
     T: Serialize + ToSchema + Send + 'static,
@@ -205,7 +207,7 @@ where
 pub(super) fn see_map<const N: usize, T>(
     path: &str,
     summary: &str,
-    view: impl Fn(Sight<'_>, [&str; N]) -> Result<BTreeMap<String, T>, Refusal> + Clone + Send + Sync + 'static,
+    view: impl Fn(Sight<'_>, [&str; N]) -> Result<BTreeMap<String, T>, Refusal> + Send + Sync + 'static,
 ) -> Row
 where
     T: Serialize + ToSchema + Send + 'static,
@@ -217,29 +219,48 @@ where
 fn seen<const N: usize, T: Serialize + Send + 'static>(
     path: &str,
     summary: &str,
-    view: impl Fn(Sight<'_>, [&str; N]) -> Result<T, Refusal> + Clone + Send + Sync + 'static,
+    view: impl Fn(Sight<'_>, [&str; N]) -> Result<T, Refusal> + Send + Sync + 'static,
 ) -> Row {
+    reading(path, summary, Arc::new(move |sight, given| Ok(json(&view(sight, names(given))?))))
+}
+
+// The functions of rows lose their types on the way, so that what stands around them is compiled once and not for each route.
+type View = Arc<dyn Fn(Sight<'_>, &[String]) -> Result<Vec<u8>, Refusal> + Send + Sync>;
+type List = Arc<dyn Fn(Sight<'_>) -> Vec<u8> + Send + Sync>;
+type Planner = Arc<dyn Fn(&ClusterState, &[String], &[u8]) -> Result<Plan, Refusal> + Send + Sync>;
+
+fn reading(path: &str, summary: &str, view: View) -> Row {
     let handler = move |State(api): State<Api>, At(given): At<Vec<String>>, Asked(Nothing {}): Asked<Nothing>| async move {
-        let seen: Answered<Json<T>> = match api.see(|sight| view(sight, names(&given))).await {
-            Ok(seen) => seen.map(Json).map_err(Into::into),
-            Err(refused) => Err(refused),
-        };
-        seen
+        Answered::Ok(answer("application/json", api.see(|sight| view(sight, &given)).await??.into()))
     };
     row(Method::Get, path, summary, By::Truth, handler)
+}
+
+fn listing(path: &str, summary: &str, list: List) -> Row {
+    let handler = move |State(api): State<Api>, Asked(Nothing {}): Asked<Nothing>| async move {
+        Answered::Ok(answer("application/json", api.survey(move |sight| list(sight)).await?))
+    };
+    row(Method::Get, path, summary, By::Truth, handler)
+}
+
+fn changing(method: Method, path: &str, summary: &str, plan: Planner) -> Row {
+    let handler = move |State(api): State<Api>,
+                        At(given): At<Vec<String>>,
+                        Asked(waiting): Asked<Waiting>,
+                        request: Request| async move {
+        let body = extract::read(request, BODY_BYTES).await?;
+        api.change(waiting.seconds()?, move |state| plan(state, &given, &body)).await
+    };
+    row(method, path, summary, By::TruthAlone, handler)
 }
 
 /// Reads all things of a kind.
 pub(super) fn see_all<T: Serialize + ToSchema + Send + 'static>(
     path: &str,
     summary: &str,
-    view: impl Fn(Sight<'_>) -> Vec<T> + Clone + Send + Sync + 'static,
+    view: impl Fn(Sight<'_>) -> Vec<T> + Send + Sync + 'static,
 ) -> Row {
-    let handler = move |State(api): State<Api>, Asked(Nothing {}): Asked<Nothing>| async move {
-        let listed: Answered<Response> = api.list(view).await;
-        listed
-    };
-    row(Method::Get, path, summary, By::Truth, handler).answers_with(Shape::List(Type::of::<T>()))
+    listing(path, summary, Arc::new(move |sight| json(&view(sight)))).answers_with(Shape::List(Type::of::<T>()))
 }
 
 /// Changes something: `plan` says what the nodes are to agree on.
@@ -247,23 +268,17 @@ pub(super) fn change<const N: usize, B>(
     method: Method,
     path: &str,
     summary: &str,
-    plan: impl Fn(&ClusterState, [&str; N], B) -> Result<Plan, Refusal> + Clone + Send + Sync + 'static,
+    plan: impl Fn(&ClusterState, [&str; N], B) -> Result<Plan, Refusal> + Send + Sync + 'static,
 ) -> Row
 where
     B: DeserializeOwned + ToSchema + Send + 'static,
 {
-    let handler = move |State(api): State<Api>,
-                        At(given): At<Vec<String>>,
-                        Asked(waiting): Asked<Waiting>,
-                        Body(body): Body<B>| async move {
-        let wait = match waiting.seconds() {
-            Ok(wait) => wait,
-            Err(refusal) => return Err(refusal.into()),
-        };
-        let changed: Answered<AcceptedAnswer> = api.change(wait, move |state| plan(state, names(&given), body)).await;
-        changed
-    };
     let is_free = TypeId::of::<B>() == TypeId::of::<Given>();
-    let row = row(method, path, summary, By::TruthAlone, handler);
+    let row = changing(
+        method,
+        path,
+        summary,
+        Arc::new(move |state, given, body| plan(state, names(given), extract::parse(body)?)),
+    );
     if is_free { row.takes_any() } else { row.takes::<B>() }
 }

@@ -10,10 +10,10 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use cluster_engine::state::{Answer, ClusterState, Command};
+use cluster_engine::state::{Answer, ClusterState, Command, Update};
 use cluster_engine::{Guid, NodeId};
 use cluster_engine::{NotDone, Notice, Refusal};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 
 pub use cluster_view::{Facts, Peer, Vantage};
 
@@ -46,6 +46,8 @@ pub trait Door: Send + Sync + 'static {
     fn catch_up(&self) -> Later<'_, bool>;
     /// Has the nodes agree on a command and waits until this node has applied it.
     fn submit(&self, command: Command) -> Later<'_, Result<Answer, NotDone>>;
+    /// An index of the log that this node has applied, and that includes every command that it has answered.
+    fn applied(&self) -> u64;
     /// Notices of this node, oldest first: the first `limit` after the one numbered `after`, or the newest `limit`.
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<Numbered>;
     /// What the resource libraries of this node were found to do wrong.
@@ -54,6 +56,8 @@ pub trait Door: Send + Sync + 'static {
     }
     /// Changes whenever anything that a client can see has changed, new notices included.
     fn changed(&self) -> watch::Receiver<u64>;
+    /// What each command changes from now on.
+    fn updates(&self) -> broadcast::Receiver<Arc<Update>>;
     /// ResourceControl on this node: the Win32 code and the output. Refused when the resource is not open here.
     fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> Later<'_, Result<(u32, Vec<u8>), NotDone>>;
     /// ResourceTypeControl on this node, with the library of that name.

@@ -1,26 +1,26 @@
-//! News for notification ports: what has changed since the last look at the cluster (reference 08.3).
+//! News for notification ports (reference 08.3).
 //!
-//! While somebody listens, one task of the node looks at the cluster each time something has changed. Which states resources went
-//! through meanwhile, and their groups with them, it reads in the history of the node, so that none is missed; all other
-//! differences it finds by comparing with the look before. Each goes into a row with numbers. Programs ask for what came after the
-//! number they heard last; a program that comes back too late hears that something was lost.
+//! While somebody listens, one task of the node translates each [`Update`] of the engine into the events of ports, and numbers it.
+//! Programs ask for what came after the number that they heard last; one that comes back too late hears that something was lost.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use clusreg::{Difference, Hive, Key, Value};
+use clusreg::{Difference, Hive};
 use cluster_api::rpc::{Event, KeyChange, Kind, MAX_WATCH_MS, News, Object, Place, RegCommand, RegValue, object_type};
-use cluster_engine::state::{ClusterState, GroupState, Object as Known, ResourceState};
-use cluster_engine::{Change, Guid};
-use tokio::sync::watch;
+use cluster_engine::state::{Delta, Object as Known, Update};
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::{broadcast, watch};
 
 use super::door::Door;
 use super::objects;
 use super::registry::value_of;
 
 /// How many places are remembered for programs that are slow to ask.
-const REMEMBERED: usize = 4096;
+const REMEMBERED: usize = 16_384;
+/// How many places go into one answer.
+const AT_ONCE: usize = 1024;
 /// How long the task goes on looking after the last program has asked.
 const IDLE_LIMIT: Duration = Duration::from_secs(60);
 
@@ -52,7 +52,7 @@ impl Newsroom {
     /// The news after `after`, as soon as there are any, or none when the time is over. `None` answers at once with where
     /// the news begin.
     pub(super) async fn watch(self: &Arc<Self>, after: Option<u64>, wait_ms: u32) -> News {
-        let was_watching = self.begin().await;
+        let was_watching = self.begin();
         let after = after.filter(|_| was_watching);
         let Some(after) = after else {
             return News { last: self.shelf().newest, is_lost: !was_watching, places: Vec::new() };
@@ -64,92 +64,50 @@ impl Newsroom {
         let shelf = self.shelf();
         let oldest = shelf.places.front().map_or(shelf.newest + 1, |(number, _)| *number);
         let is_lost = after > shelf.newest || after + 1 < oldest;
-        let places = shelf.places.iter().filter(|(number, _)| *number > after).map(|(_, place)| place.clone());
-        News { last: shelf.newest, is_lost, places: places.collect() }
+        let unheard = shelf.places.range(shelf.places.partition_point(|(number, _)| *number <= after)..).take(AT_ONCE);
+        let last = unheard.clone().next_back().map_or(shelf.newest, |(number, _)| *number);
+        News { last, is_lost, places: unheard.map(|(_, place)| place.clone()).collect() }
     }
 
-    /// Starts looking, unless it is done already; `false` when it was not.
-    async fn begin(self: &Arc<Self>) -> bool {
-        {
-            let mut shelf = self.shelf();
-            shelf.asked_at = Some(tokio::time::Instant::now());
-            if shelf.is_watching {
-                return true;
-            }
-            shelf.is_watching = true;
+    /// Starts listening, unless that is done already; `false` when it was not.
+    fn begin(self: &Arc<Self>) -> bool {
+        let mut shelf = self.shelf();
+        shelf.asked_at = Some(tokio::time::Instant::now());
+        let was_watching = std::mem::replace(&mut shelf.is_watching, true);
+        if !was_watching {
             shelf.places.clear();
+            tokio::spawn(Arc::clone(self).listen(self.door.updates()));
         }
-        let changed = self.door.changed();
-        let told = self.door.history(None, 1).last().map_or(0, |(number, _)| *number);
-        match self.picture().await {
-            Some(first) => drop(tokio::spawn(Arc::clone(self).look(first, told, changed))),
-            None => self.shelf().is_watching = false,
-        }
-        false
+        was_watching
     }
 
-    /// The cluster as it is now; `None` when the node has stopped.
-    async fn picture(&self) -> Option<Picture> {
-        let state = self.door.look().await.ok()?.state;
-        tokio::task::spawn_blocking(move || Picture::of(&state)).await.ok()
-    }
-
-    async fn look(self: Arc<Self>, mut before: Picture, mut told: u64, mut changed: watch::Receiver<u64>) {
-        loop {
-            let heard = tokio::time::timeout(IDLE_LIMIT, changed.changed()).await;
-            if heard.is_ok_and(|heard| heard.is_err()) || self.nobody_asks() {
-                return;
-            }
-            let Some(after) = self.picture().await else {
-                self.shelf().is_watching = false;
-                return;
+    async fn listen(self: Arc<Self>, mut updates: broadcast::Receiver<Arc<Update>>) {
+        while !self.nobody_asks() {
+            let place = match tokio::time::timeout(IDLE_LIMIT, updates.recv()).await {
+                Ok(Ok(update)) => Some(place(&update)),
+                Ok(Err(RecvError::Lagged(_))) => None,
+                Ok(Err(RecvError::Closed)) => return self.shelf().is_watching = false,
+                Err(_) => continue,
             };
-            let transitions = self.transitions(&mut told, after.applied);
-            let compared = tokio::task::spawn_blocking(move || {
-                let passed = before.pass(&transitions);
-                let mut place = before.compare(&after);
-                place.events.splice(0..0, passed);
-                (place, after)
-            })
-            .await;
-            let Ok((place, after)) = compared else {
-                self.shelf().is_watching = false;
-                return;
-            };
-            before = after;
-            if place.events.is_empty() && place.keys.is_empty() {
+            if place.as_ref().is_some_and(|place| place.events.is_empty()) {
                 continue;
             }
-            let newest = {
-                let mut shelf = self.shelf();
-                shelf.newest += 1;
-                let newest = shelf.newest;
-                shelf.places.push_back((newest, place));
-                if shelf.places.len() > REMEMBERED {
-                    shelf.places.pop_front();
-                }
-                newest
-            };
+            let mut shelf = self.shelf();
+            shelf.newest += 1;
+            let newest = shelf.newest;
+            match place {
+                Some(place) => shelf.places.push_back((newest, place)),
+                // Programs find a gap in the numbers.
+                None => shelf.places.clear(),
+            }
+            if shelf.places.len() > REMEMBERED {
+                shelf.places.pop_front();
+            }
             self.newest.send_replace(newest);
         }
     }
 
-    /// The states that resources entered since the notice `told`, up to this entry of the log.
-    fn transitions(&self, told: &mut u64, applied: u64) -> Vec<(Guid, ResourceState)> {
-        let mut found = Vec::new();
-        for (number, notice) in self.door.history(Some(*told), usize::MAX) {
-            if notice.place.is_some_and(|place| place.index > applied) {
-                break;
-            }
-            *told = number;
-            if let Some(Change::Resource { resource, to, .. }) = notice.change {
-                found.push((resource, to));
-            }
-        }
-        found
-    }
-
-    /// Ends the looking when nobody has asked for long.
+    /// Ends the listening when nobody has asked for long.
     fn nobody_asks(&self) -> bool {
         let mut shelf = self.shelf();
         let is_idle = shelf.asked_at.is_none_or(|at| at.elapsed() > IDLE_LIMIT);
@@ -158,128 +116,51 @@ impl Newsroom {
     }
 }
 
-/// One look at the cluster.
-struct Picture {
-    /// The last entry of the log that is in it.
-    applied: u64,
-    objects: BTreeMap<(Kind, String), Seen>,
-    /// The group and the state of each resource.
-    resources: BTreeMap<Guid, (Guid, ResourceState)>,
-    cluster_name: String,
-    quorum: (String, String, u32),
-    hive: Hive,
+/// An update in the words of notification ports.
+fn place(update: &Update) -> Place {
+    let mut events: Vec<Event> =
+        update.deltas().iter().flat_map(|(object, delta)| events(update, object, *delta)).collect();
+    events.retain(|event| event.flags != 0 || event.filter != 0);
+    let keys = key_changes(&update.before.hive, &update.after.hive);
+    events.extend(keys.iter().flat_map(registry_events));
+    Place { events, keys }
 }
 
-/// What of an object can change.
-#[derive(PartialEq)]
-struct Seen {
-    object: Object,
-    /// Preferred or possible owners, what it depends on.
-    owners: Vec<u32>,
-    providers: Vec<String>,
-}
-
-impl Picture {
-    fn of(state: &ClusterState) -> Picture {
-        let kinds = [
-            Kind::Node,
-            Kind::Group,
-            Kind::Resource,
-            Kind::ResourceType,
-            Kind::Network,
-            Kind::NetInterface,
-            Kind::GroupSet,
-        ];
-        let all = kinds.into_iter().flat_map(|kind| objects::list(state, kind));
-        let seen = all.map(|object| {
-            let (owners, providers) = neighbours(state, &object);
-            ((object.id.kind, object.id.id.clone()), Seen { object, owners, providers })
-        });
-        let quorum = match objects::quorum(state) {
-            cluster_api::rpc::Told::Quorum { resource, device, size } => (resource, device, size),
-            _ => Default::default(),
-        };
-        Picture {
-            applied: state.applied,
-            resources: state.resources.values().map(|r| (r.id, (r.group, r.state))).collect(),
-            objects: seen.collect(),
-            cluster_name: state.config.name.clone(),
-            quorum,
-            // A copy of the registry costs nothing: it shares everything with the original.
-            hive: state.hive.clone(),
+fn events(update: &Update, known: &Known, delta: Delta) -> Vec<Event> {
+    let (before, after) = (&*update.before, &*update.after);
+    let Ok(object) = objects::object(after, known).or_else(|_| objects::object(before, known)) else {
+        return Vec::new();
+    };
+    let kind = known.kind();
+    let [_, deleted, common, private] = bits(kind);
+    let [state, gone, _, property] = filters(kind).1;
+    let one = |flags, filter| vec![event(&object, flags, filter, Vec::new())];
+    let if_different = |known: &Known| match (objects::object(before, known), objects::object(after, known)) {
+        (Ok(was), Ok(is)) if was.state != is.state => state_events(&is, is.state),
+        _ => Vec::new(),
+    };
+    match delta {
+        Delta::Added => added(&object),
+        Delta::Deleted => one(deleted, gone),
+        Delta::Properties if kind == Kind::Cluster && before.config.name != after.config.name => one(0x400, property),
+        Delta::Properties => one(common, property),
+        Delta::PrivateProperties => one(private, property),
+        Delta::ResourceState(from, to) if from.word() != to.word() => {
+            state_events(&object, objects::resource_state(to))
         }
-    }
-
-    /// Lets resources go through these states, and tells what programs see of it.
-    fn pass(&mut self, transitions: &[(Guid, ResourceState)]) -> Vec<Event> {
-        let mut events = Vec::new();
-        for (resource, state) in transitions {
-            let Some((group, present)) = self.resources.get_mut(resource) else { continue };
-            let group = *group;
-            *present = *state;
-            let members = self.resources.values().filter(|(of, _)| *of == group).map(|(_, state)| *state);
-            let of_group = objects::group_state(GroupState::of(members));
-            for (id, state) in [
-                ((Kind::Resource, resource.to_string()), objects::resource_state(*state)),
-                ((Kind::Group, group.to_string()), of_group),
-            ] {
-                let Some(seen) = self.objects.get_mut(&id).filter(|seen| seen.object.state != state) else { continue };
-                seen.object.state = state;
-                events.extend(state_events(seen));
-            }
+        Delta::GroupState(to) => state_events(&object, objects::group_state(to)),
+        Delta::NodeState => if_different(known),
+        Delta::Links => {
+            let all = [Kind::Network, Kind::NetInterface].into_iter().flat_map(|kind| after.objects(kind));
+            all.flat_map(|(known, _)| if_different(&known)).collect()
         }
-        events
-    }
-
-    /// What is different in `after`.
-    fn compare(&self, after: &Picture) -> Place {
-        let mut events = Vec::new();
-        for (id, seen) in &after.objects {
-            match self.objects.get(id) {
-                None => events.extend(added(seen)),
-                Some(before) => events.extend(altered(before, seen, &self.hive, &after.hive)),
-            }
-        }
-        let gone = self.objects.iter().filter(|(id, _)| !after.objects.contains_key(*id));
-        events.extend(gone.flat_map(|(_, seen)| deleted(seen)));
-        let cluster = |flags, filter| Event {
-            object_type: object_type::CLUSTER,
-            flags,
-            filter,
-            id: String::new(),
-            parent: String::new(),
-            name: after.cluster_name.clone(),
-            type_name: String::new(),
-            buffer: Vec::new(),
-        };
-        if self.cluster_name != after.cluster_name {
-            events.push(cluster(0x400, 0x4000_0000));
-        } else if own_values_differ(&self.hive, &after.hive, "") {
-            events.push(cluster(0x80, 0x4000_0000));
-        }
-        if own_values_differ(&self.hive, &after.hive, "Parameters") {
-            events.push(cluster(0x100, 0x4000_0000));
-        }
-        if self.quorum != after.quorum {
-            events.push(Event { object_type: object_type::QUORUM, ..cluster(1, 0x1000_0000) });
-        }
-        let keys = key_changes(&self.hive, &after.hive);
-        events.extend(keys.iter().flat_map(registry_events));
-        Place { events, keys }
-    }
-}
-
-fn neighbours(state: &ClusterState, object: &Object) -> (Vec<u32>, Vec<String>) {
-    match Known::from_id(object.id.kind, &object.id.id) {
-        Some(Known::Group(id)) => {
-            let preferred = state.groups.get(&id).map(|group| group.config.preferred.iter().map(|id| id.0).collect());
-            (preferred.unwrap_or_default(), Vec::new())
-        }
-        Some(Known::Resource(id)) => state.resources.get(&id).map_or_else(Default::default, |resource| {
-            let owners = resource.config.possible.iter().flatten().map(|id| id.0).collect();
-            (owners, resource.config.dependencies.providers().map(|id| id.to_string()).collect())
-        }),
-        _ => Default::default(),
+        // V1 tells a new owner as a change of state.
+        Delta::Owner => vec![event(&object, 0x10, state, resapi_sys_mock::wide::bytes(&object.owner))],
+        Delta::Group => one(8, property),
+        Delta::Owners => one(if kind == Kind::Group { 0x20 } else { 0x40 }, property),
+        Delta::Dependencies => one(0x10, property),
+        Delta::Quorum => vec![Event { object_type: object_type::QUORUM, ..event(&object, 1, 0x1000_0000, Vec::new()) }],
+        Delta::ResourceState(..) | Delta::Renamed | Delta::Drained | Delta::Level(_) => Vec::new(),
     }
 }
 
@@ -293,7 +174,8 @@ fn filters(kind: Kind) -> (u32, [u32; 4]) {
         Kind::Network => (object_type::NETWORK, [0x10_0000, 0x20_0000, 0x40_0000, 0x80_0000]),
         Kind::NetInterface => (object_type::NETWORK_INTERFACE, [0x100_0000, 0x200_0000, 0x400_0000, 0x800_0000]),
         Kind::GroupSet => (object_type::GROUPSET, [0, 0, 0, 0]),
-        Kind::Cluster | Kind::AffinityRule => (object_type::CLUSTER, [0, 0, 0, 0]),
+        Kind::Cluster => (object_type::CLUSTER, [0, 0, 0, 0x4000_0000]),
+        Kind::AffinityRule => (object_type::CLUSTER, [0, 0, 0, 0]),
     }
 }
 
@@ -306,12 +188,12 @@ fn bits(kind: Kind) -> [u64; 4] {
         Kind::ResourceType => [0, 1, 2, 4],
         Kind::Network | Kind::NetInterface => [8, 1, 2, 4],
         Kind::GroupSet => [8, 1, 2, 4],
-        Kind::Cluster | Kind::AffinityRule => [0, 0, 0, 0],
+        Kind::Cluster => [0, 0, 0x80, 0x100],
+        Kind::AffinityRule => [0, 0, 0, 0],
     }
 }
 
-fn event(seen: &Seen, flags: u64, filter: u32, buffer: Vec<u8>) -> Event {
-    let object = &seen.object;
+fn event(object: &Object, flags: u64, filter: u32, buffer: Vec<u8>) -> Event {
     Event {
         object_type: filters(object.id.kind).0,
         flags,
@@ -325,11 +207,11 @@ fn event(seen: &Seen, flags: u64, filter: u32, buffer: Vec<u8>) -> Event {
 }
 
 /// A new object: V1 knows a bit for each kind, V2 tells it of the object that it belongs to.
-fn added(seen: &Seen) -> Vec<Event> {
-    let [_, _, filter, _] = filters(seen.object.id.kind).1;
-    let cluster = |flags| Event { object_type: object_type::CLUSTER, ..event(seen, flags, filter, Vec::new()) };
-    let other = |object_type, flags| Event { object_type, ..event(seen, flags, filter, Vec::new()) };
-    match seen.object.id.kind {
+fn added(object: &Object) -> Vec<Event> {
+    let [_, _, filter, _] = filters(object.id.kind).1;
+    let cluster = |flags| Event { object_type: object_type::CLUSTER, ..event(object, flags, filter, Vec::new()) };
+    let other = |object_type, flags| Event { object_type, ..event(object, flags, filter, Vec::new()) };
+    match object.id.kind {
         Kind::Group => vec![cluster(4)],
         Kind::Network => vec![cluster(0x10)],
         Kind::Node => vec![cluster(0x20)],
@@ -340,72 +222,12 @@ fn added(seen: &Seen) -> Vec<Event> {
     }
 }
 
-fn deleted(seen: &Seen) -> Vec<Event> {
-    let kind = seen.object.id.kind;
-    let [_, filter, _, _] = filters(kind).1;
-    vec![event(seen, bits(kind)[1], filter, Vec::new())]
-}
-
-fn altered(before: &Seen, after: &Seen, old: &Hive, new: &Hive) -> Vec<Event> {
-    let kind = after.object.id.kind;
-    let [_, _, common, private] = bits(kind);
-    let [state, _, _, property] = filters(kind).1;
-    let mut events = Vec::new();
-    let mut tell = |flags: u64, filter: u32, buffer: Vec<u8>| {
-        if flags != 0 || filter != 0 {
-            events.push(event(after, flags, filter, buffer));
-        }
-    };
-    if kind == Kind::Group && before.object.parent != after.object.parent {
-        // V1 tells a new owner as a change of state.
-        tell(0x10, state, wide_state(after));
-    }
-    if kind == Kind::Resource && before.object.parent != after.object.parent {
-        tell(8, property, Vec::new());
-    }
-    if before.owners != after.owners {
-        tell(if kind == Kind::Group { 0x20 } else { 0x40 }, property, Vec::new());
-    }
-    if before.providers != after.providers {
-        tell(0x10, property, Vec::new());
-    }
-    let key = &after.object.key;
-    if before.object.name != after.object.name || own_values_differ(old, new, key) {
-        tell(common, property, Vec::new());
-    }
-    if own_values_differ(old, new, &format!("{key}\\Parameters")) {
-        tell(private, property, Vec::new());
-    }
-    if before.object.state != after.object.state {
-        events.splice(0..0, state_events(after));
-    }
-    events
-}
-
-/// An object has the state that it is seen in.
-fn state_events(seen: &Seen) -> Vec<Event> {
-    let kind = seen.object.id.kind;
-    let (flags, filter) = (bits(kind)[0], filters(kind).1[0]);
-    let number = seen.object.state.to_le_bytes().to_vec();
-    let is_told = flags != 0 || filter != 0;
-    let state = is_told.then(|| event(seen, flags, filter, number.clone()));
-    let is_final = kind == Kind::Resource && matches!(seen.object.state, 2..=4);
-    state.into_iter().chain(is_final.then(|| event(seen, 0x400, 0, number))).collect()
-}
-
-/// The new owner's name, for CLUSTER_CHANGE_GROUP_OWNER_NODE.
-fn wide_state(seen: &Seen) -> Vec<u8> {
-    resapi_sys_mock::wide::bytes(&seen.object.owner)
-}
-
-/// Do the values of a key differ, its subkeys left out?
-fn own_values_differ(old: &Hive, new: &Hive, path: &str) -> bool {
-    match (old.key(path), new.key(path)) {
-        (Some(old), Some(new)) => old.last_write() != new.last_write() && !old.values().eq(new.values()),
-        (None, Some(new)) => new.values().next().is_some(),
-        (Some(old), None) => old.values().next().is_some(),
-        (None, None) => false,
-    }
+/// An object entered a state.
+fn state_events(object: &Object, state: i32) -> Vec<Event> {
+    let kind = object.id.kind;
+    let told = |flags, filter| event(object, flags, filter, state.to_le_bytes().to_vec());
+    let is_final = kind == Kind::Resource && matches!(state, 2..=4);
+    [told(bits(kind)[0], filters(kind).1[0])].into_iter().chain(is_final.then(|| told(0x400, 0))).collect()
 }
 
 /// What changed in the registry, parents first.
@@ -420,14 +242,12 @@ fn key_changes(old: &Hive, new: &Hive) -> Vec<KeyChange> {
                 (path, vec![command(3, "", nothing())])
             }
             Difference::Put { path } => {
-                let (now, before) = (new.key(&path)?, old.key(&path));
-                let made = before.is_none().then(|| command(2, "", nothing()));
-                let is_new =
-                    |(name, value): &(&str, &Value)| before.as_ref().and_then(|key| key.value(name)) != Some(*value);
-                let set = now.values().filter(is_new).map(|(name, value)| command(1, name, value_of(value)));
-                let gone = before.iter().flat_map(Key::values).filter(|(name, _)| now.value(name).is_none());
-                let gone = gone.map(|(name, _)| command(4, name, nothing()));
-                (path, made.into_iter().chain(set).chain(gone).collect())
+                let made = old.key(&path).is_none().then(|| command(2, "", nothing()));
+                let values = old.values(&path).diff(new.values(&path)).into_iter().map(|(name, value)| match value {
+                    Some(value) => command(1, name, value_of(value)),
+                    None => command(4, name, nothing()),
+                });
+                (path, made.into_iter().chain(values).collect())
             }
         };
         (!commands.is_empty()).then_some(KeyChange { path, commands })
@@ -460,9 +280,66 @@ fn registry_events(change: &KeyChange) -> Vec<Event> {
 
 #[cfg(test)]
 mod tests {
-    use clusreg::{Batch, FileTime};
+    use std::collections::BTreeMap;
+
+    use clusreg::{Batch, FileTime, Value};
+    use cluster_engine::state::{Command, Failback, LogBatch, Proposal};
+    use cluster_engine::{Guid, NodeId, RequestId};
 
     use super::*;
+    use crate::fake::{self, Fake, Fixture, IP, NOON, WEB};
+
+    /// Names, with the new state or else the V1 bit, of the events that have one of these bits.
+    fn told(places: &[Place], filter: u32) -> Vec<String> {
+        let events = places.iter().flat_map(|place| &place.events).filter(|event| event.filter & filter != 0);
+        let short = |event: &Event| match event.buffer[..] {
+            [state, 0, 0, 0] => format!("{} is {state}", event.name),
+            _ => format!("{} {:#x}", event.name, event.filter),
+        };
+        events.map(short).collect()
+    }
+
+    #[test]
+    fn what_is_taken_back_within_one_entry_is_told() {
+        let (node, group) = (NodeId(2), Guid(0x77));
+        let rename = |name: &str| Command::RenameResource { resource: IP, name: name.into() };
+        let commands = [
+            Command::PauseNode { node, drain: false, target: None },
+            Command::ResumeNode { node, failback: Failback::None },
+            Command::CreateGroup { id: group, name: "Brief".into(), group_type: 9999 },
+            Command::DeleteGroup { group, force: false },
+            rename("Other"),
+            rename("Web IP"),
+        ];
+        let propose =
+            |(sequence, command)| Proposal { id: RequestId { node, incarnation: 1, sequence }, done_below: 1, command };
+        let mut state = Fixture::default().state;
+        let applied = state
+            .apply(state.applied + 1, &LogBatch { at: NOON, proposals: (1..).zip(commands).map(propose).collect() });
+        let places: Vec<Place> = applied.updates.iter().map(|update| place(update)).collect();
+        let expected = ["n2 is 2", "n2 is 0", "Brief 0x4000", "Brief 0x2000", "Other 0x800", "Web IP 0x800"];
+        assert_eq!(told(&places, 0x6801), expected);
+    }
+
+    #[test]
+    fn a_port_hears_offline_between_two_onlines_or_that_it_missed_something() {
+        fake::run(async {
+            let cluster = Fake::new();
+            let there_and_back = || {
+                cluster.must(Command::OfflineGroup { group: WEB });
+                cluster.must(Command::OnlineGroup { group: WEB, node: None });
+            };
+            there_and_back();
+            let room = Newsroom::new(cluster.clone());
+            let first = room.watch(None, 0).await;
+            there_and_back();
+            let news = room.watch(Some(first.last), 10_000).await;
+            assert!(!news.is_lost);
+            assert_eq!(told(&news.places, 0x1000), ["Web is 4", "Web is 1", "Web is 4", "Web is 0"]);
+            (0..fake::UPDATE_LAG).for_each(|_| there_and_back());
+            assert!(room.watch(Some(news.last), 10_000).await.is_lost);
+        });
+    }
 
     #[test]
     fn programs_hear_what_changed_in_the_registry() {

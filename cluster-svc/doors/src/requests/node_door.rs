@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use cluster_engine::state::{Answer, Command};
+use cluster_engine::state::{Answer, Command, Update};
 use cluster_engine::{Guid, NodeId, NotDone, Refusal};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 
 use super::door::{Door, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
 use cluster_node::NodeHandle;
@@ -45,6 +46,10 @@ impl Door for NodeHandle {
         Box::pin(NodeHandle::submit(self, command))
     }
 
+    fn applied(&self) -> u64 {
+        self.pulse().applied()
+    }
+
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<Numbered> {
         NodeHandle::history(self, after, limit)
     }
@@ -55,6 +60,10 @@ impl Door for NodeHandle {
 
     fn changed(&self) -> watch::Receiver<u64> {
         NodeHandle::changed(self)
+    }
+
+    fn updates(&self) -> broadcast::Receiver<Arc<Update>> {
+        NodeHandle::updates(self)
     }
 
     fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> Later<'_, Result<(u32, Vec<u8>), NotDone>> {

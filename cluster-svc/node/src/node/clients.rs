@@ -65,7 +65,7 @@ impl Node {
                 let text = format!("{MAX_WAITING} requests wait on this node already; ask again in a moment");
                 self.reply(ticket, Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
             }
-            Phase::Running | Phase::Stopping => self.step(Event::Client { ticket, command }),
+            Phase::Running | Phase::Stopping => self.gathered.push(Event::Client { ticket, command }),
             Phase::MonitorsEnding | Phase::MonitorsKilled => self.reply(ticket, Err(Gone.into())),
         }
     }
@@ -110,7 +110,7 @@ impl Node {
     pub(super) fn write_down(&self, index: u64, state: Arc<ClusterState>) {
         let inbox = self.parts.inbox.clone();
         tokio::task::spawn_blocking(move || {
-            let data = postcard::to_stdvec(&*state).expect("cluster state is serializable");
+            let data = state.to_bytes();
             drop(state);
             // A node that is gone needs none.
             let _ = inbox.blocking_send(Input::Imaged { index, data });

@@ -1,12 +1,12 @@
 //! What monitors say, and what becomes of it.
 
+use std::sync::Arc;
+
 use clusreg::{Batch, Value};
 use cluster_engine::call::Status;
-use cluster_engine::state::{Command, characteristics};
+use cluster_engine::state::{Command, Update, characteristics};
 use cluster_engine::{Event, Guid, Level};
-use resapi_sys_mock::codes::control::{
-    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON,
-};
+use resapi_sys_mock::codes::control::{CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON};
 use resmon::call_record::Interrupted;
 use resmon::protocol::{FromMonitor, GuardMode, LogComponent, ToMonitor};
 
@@ -15,7 +15,7 @@ use super::{Node, Phase, TypeName};
 use crate::findings::{FindingKind, Mistake};
 use crate::log::LogLine;
 use crate::registry::{self, Work};
-use crate::resource_news::{Audience, News, operation_context, state_change_reason};
+use crate::resource_news::{self, Audience, News, operation_context, state_change_reason};
 use crate::wine::Host;
 
 impl Node {
@@ -58,7 +58,13 @@ impl Node {
                     | Status::DrainAnswered { .. } => {}
                 }
                 let is_open = status == Status::Opened;
-                self.step(Event::Resource { resource, generation, status });
+                let may_wait = is_open || matches!(status, Status::OnlinePending { .. } | Status::Online);
+                let event = Event::Resource { resource, generation, status };
+                if may_wait {
+                    self.gathered.push(event)
+                } else {
+                    self.step(event)
+                }
                 if is_open {
                     self.ask_characteristics(resource);
                 }
@@ -193,14 +199,14 @@ impl Node {
         }
     }
 
-    /// Tells resource libraries what has changed around them.
-    pub(super) fn tell_resource_news(&mut self) {
-        let touched = self.parts.engine.take_touched();
-        let (state, me) = (self.parts.engine.state(), self.parts.facts.node);
-        if self.asked.len() > state.resources.len() || touched.is_none() {
+    /// Tells resource libraries and notification ports what has changed.
+    pub(super) fn tell_update(&mut self, update: &Arc<Update>) {
+        self.parts.history.update(update);
+        let state = &*update.after;
+        if state.resources.len() < update.before.resources.len() {
             self.asked.retain(|resource| state.resources.contains_key(resource));
         }
-        for News { to, code, input } in self.resource_news.look(state, me, touched.as_ref()) {
+        for News { to, code, input } in resource_news::of(update, self.parts.facts.node) {
             match to {
                 Audience::Resource(resource) => self.parts.monitors.notify(resource, code, input),
                 Audience::Type(name) => {
@@ -223,14 +229,6 @@ impl Node {
         }
         let input = state_change_reason(self.parts.engine.state(), resource, self.parts.facts.node);
         self.parts.monitors.notify(resource, CLUSCTL_RESOURCE_STATE_CHANGE_REASON, input);
-    }
-
-    /// A resource that is about to be closed may have been deleted.
-    pub(super) fn tell_deletion(&mut self, resource: Guid) {
-        let (state, me) = (self.parts.engine.state(), self.parts.facts.node);
-        if self.resource_news.is_deletion(resource, state, me) {
-            self.parts.monitors.notify(resource, CLUSCTL_RESOURCE_DELETE, Vec::new());
-        }
     }
 
     /// A mistake of a library, for the findings of this node.

@@ -11,13 +11,13 @@ const ME: NodeId = NodeId(1);
 /// Carries the commands out and says what is news afterwards, in short: audience, code without its prefix, input as text.
 fn check(commands: impl IntoIterator<Item = Command>, expected: &[&str]) {
     let mut cluster = Fixture::default();
-    let mut news = ResourceNews::default();
-    assert_eq!(news.look(&cluster.state, ME, None), [], "the first look finds nothing");
+    assert_eq!(heard(&mut cluster, ME, commands), expected);
+}
+
+fn heard(cluster: &mut Fixture, node: NodeId, commands: impl IntoIterator<Item = Command>) -> Vec<String> {
+    cluster.updates.clear();
     commands.into_iter().for_each(|command| cluster.must(command));
-    let state = &cluster.state;
-    let told: Vec<String> = news.look(state, ME, None).iter().map(short).collect();
-    assert_eq!(told, expected);
-    assert_eq!(news.look(state, ME, None), [], "told once");
+    cluster.updates.iter().flat_map(|update| of(update, node)).map(|news| short(&news)).collect()
 }
 
 fn short(news: &News) -> String {
@@ -53,20 +53,15 @@ fn names_dependencies_and_groups() {
             Command::RemoveDependency { dependent: SITE, provider: IP },
             Command::ChangeResourceGroup { resource: SITE, group: room },
         ],
-        &["SITE: LEAVING_GROUP", "SITE: JOINING_GROUP", "SITE: REMOVE_DEPENDENCY Web IP"],
+        &["SITE: REMOVE_DEPENDENCY Web IP", "SITE: LEAVING_GROUP", "SITE: JOINING_GROUP"],
     );
 }
 
 #[test]
 fn owners() {
     let remove = Command::RemovePossibleOwner { resource: SITE, node: NodeId(3) };
-    check([remove.clone()], &["SITE: REMOVE_OWNER n3"]);
-    let mut cluster = Fixture::default();
-    cluster.must(remove);
-    let mut news = ResourceNews::default();
-    news.look(&cluster.state, ME, None);
-    cluster.must(Command::AddPossibleOwner { resource: SITE, node: NodeId(3) });
-    assert_eq!(news.look(&cluster.state, ME, None).iter().map(short).collect::<Vec<_>>(), ["SITE: ADD_OWNER n3"]);
+    let add = Command::AddPossibleOwner { resource: SITE, node: NodeId(3) };
+    check([remove, add], &["SITE: REMOVE_OWNER n3", "SITE: ADD_OWNER n3"]);
 }
 
 #[test]
@@ -81,14 +76,11 @@ fn nodes_are_told_to_each_type_once_and_to_every_resource() {
         ],
     );
     let mut cluster = Fixture::default();
-    let mut news = ResourceNews::default();
-    news.look(&cluster.state, ME, None);
     cluster.must(Command::NodeDown { node: NodeId(3), incarnation: 7 });
     let down_at = cluster.state.nodes[&NodeId(3)].down_at;
     cluster.must(Command::NodeFenced { node: NodeId(3), incarnation: 7, down_at });
-    cluster.must(Command::EvictNode { node: NodeId(3) });
     assert_eq!(
-        news.look(&cluster.state, ME, None).iter().map(short).collect::<Vec<_>>(),
+        heard(&mut cluster, ME, [Command::EvictNode { node: NodeId(3) }]),
         ["Generic Application: EVICT_NODE n3", "IP Address: EVICT_NODE n3", "IP: EVICT_NODE n3", "SITE: EVICT_NODE n3",]
     );
 }
@@ -115,39 +107,30 @@ fn the_functional_level_of_the_cluster() {
     let raised = ["Generic Application: FIXUP_ON_UPGRADE", "IP Address: FIXUP_ON_UPGRADE"];
     check([level(9)], &[&raised[..], &changed].concat());
     let mut cluster = Fixture::default();
-    let mut news = ResourceNews::default();
     cluster.must(level(9));
-    news.look(&cluster.state, ME, None);
-    cluster.must(level(8));
-    assert_eq!(
-        news.look(&cluster.state, ME, None).iter().map(short).collect::<Vec<_>>(),
-        changed,
-        "nothing to put in order"
-    );
+    assert_eq!(heard(&mut cluster, ME, [level(8)]), changed, "nothing to put in order");
 }
 
 #[test]
 fn who_runs_hears_of_its_providers() {
-    let mut cluster = Fixture::default();
-    let mut news = ResourceNews::default();
-    cluster.must(Command::OnlineGroup { group: WEB, node: None });
-    news.look(&cluster.state, ME, None);
-    cluster.must(Command::OfflineResource { resource: IP, force: false });
+    let online = Command::OnlineGroup { group: WEB, node: None };
+    let offline = Command::OfflineResource { resource: IP, force: false };
     // The dependent goes first, and is offline when its provider is: nobody is left to hear.
-    assert_eq!(news.look(&cluster.state, ME, None), []);
+    check([online.clone(), offline.clone()], &[]);
+    let (name, type_name) = ("Other".into(), "IP Address".into());
+    let other = Command::CreateResource { id: Guid(0x99), group: WEB, name, type_name, separate_monitor: false };
+    let either = Command::SetDependencies { dependent: SITE, expression: "[Web IP] or [Other]".into() };
+    let mut cluster = Fixture::default();
+    heard(&mut cluster, ME, [other, either, online]);
+    let told = heard(&mut cluster, ME, [offline, Command::OnlineResource { resource: IP }]);
+    assert_eq!(told, ["SITE: PROVIDER_STATE_CHANGE"; 2]);
 }
 
 #[test]
 fn a_deletion_is_told_by_the_owner() {
-    let mut cluster = Fixture::default();
-    let mut news = ResourceNews::default();
-    news.look(&cluster.state, ME, None);
-    assert!(!news.is_deletion(SITE, &cluster.state, NodeId(1)), "it is there");
-    cluster.must(Command::DeleteResource { resource: SITE });
-    assert!(news.is_deletion(SITE, &cluster.state, NodeId(1)));
-    assert!(!news.is_deletion(SITE, &cluster.state, NodeId(2)), "it is not the owner");
-    news.look(&cluster.state, ME, None);
-    assert!(!news.is_deletion(SITE, &cluster.state, NodeId(1)), "forgotten");
+    let delete = || [Command::DeleteResource { resource: SITE }];
+    check(delete(), &["SITE: DELETE"]);
+    assert_eq!(heard(&mut Fixture::default(), NodeId(2), delete()), [""; 0]);
 }
 
 #[test]

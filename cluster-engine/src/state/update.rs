@@ -1,0 +1,204 @@
+//! What one command changed, as data: for notification ports and for resource libraries.
+//!
+//! There is an [`Update`] for each command, however many share an entry of the log, so a change that the next command takes back is
+//! still told. The two states of an update share all that the command left alone, and only the rest is looked at. A node that is
+//! filled from a snapshot has one update for everything that it missed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use clusreg::Difference;
+
+use super::group_state::GroupState;
+use super::object::{Object, folder};
+use super::objects::{ClusterState, DrainStatus, ResourceState};
+use super::property::Kind;
+use crate::{Change, Guid, Notice};
+
+/// The kinds of objects that have a folder in the registry.
+const KINDS: [Kind; 8] = [
+    Kind::Node,
+    Kind::Group,
+    Kind::Resource,
+    Kind::ResourceType,
+    Kind::Network,
+    Kind::NetInterface,
+    Kind::GroupSet,
+    Kind::AffinityRule,
+];
+
+/// The cluster before and after a command.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Update {
+    /// Where to look up what was deleted or replaced.
+    pub before: Arc<ClusterState>,
+    /// Includes what policy did because of the command.
+    pub after: Arc<ClusterState>,
+    /// The states that resources entered on the way, in order.
+    transitions: Vec<(Guid, ResourceState)>,
+}
+
+/// How an object changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Delta {
+    /// It is new; its first properties are not told apart.
+    Added,
+    /// It is gone.
+    Deleted,
+    /// The cluster or a resource has another name. [`Delta::Properties`] follows.
+    Renamed,
+    /// Common properties, the name among them.
+    Properties,
+    /// Values of its key `Parameters`.
+    PrivateProperties,
+    /// A resource left the first state for the second.
+    ResourceState(ResourceState, ResourceState),
+    /// A group entered this state.
+    GroupState(GroupState),
+    /// A node joined, left, was paused or resumed.
+    NodeState,
+    /// The drain of a node is complete.
+    Drained,
+    /// A group is on another node.
+    Owner,
+    /// A resource is in another group.
+    Group,
+    /// Preferred owners of a group, possible owners of a resource.
+    Owners,
+    /// The providers of a resource.
+    Dependencies,
+    /// Of the cluster: something that the states of networks and interfaces follow from.
+    Links,
+    /// Of the cluster: the quorum resource, its path or size.
+    Quorum,
+    /// Of the cluster: its functional level, and whether that was raised.
+    Level(bool),
+}
+
+type Deltas = Vec<(Object, Delta)>;
+
+impl Update {
+    /// `notices`: what was told between the two states.
+    pub(crate) fn new(before: Arc<ClusterState>, after: Arc<ClusterState>, notices: &[Notice]) -> Update {
+        let transition = |notice: &Notice| {
+            let Some(Change::Resource { resource, to, .. }) = notice.change else { return None };
+            Some((resource, to))
+        };
+        Update { before, after, transitions: notices.iter().filter_map(transition).collect() }
+    }
+
+    /// Every change: new objects first, then states in the order in which they were entered, deleted objects last.
+    #[must_use]
+    pub fn deltas(&self) -> Vec<(Object, Delta)> {
+        let (mut added, mut changed, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        self.states(&mut changed);
+        self.objects(&mut changed);
+        for difference in self.before.hive.diff(&self.after.hive) {
+            let (Difference::Put { path } | Difference::Removed { path }) = &difference;
+            let Some((object, delta)) = owner_of(path) else { continue };
+            let is_own_key = delta == Delta::Properties;
+            let differs = || !self.before.hive.values(path).diff(self.after.hive.values(path)).is_empty();
+            match (self.before.name_of(&object).is_ok(), self.after.name_of(&object).is_ok()) {
+                (true, true) if differs() => changed.push((object, delta)),
+                (false, true) if is_own_key => added.push((object, Delta::Added)),
+                (true, false) if is_own_key => deleted.push((object, Delta::Deleted)),
+                _ => {}
+            }
+        }
+        added.append(&mut changed);
+        added.append(&mut deleted);
+        added
+    }
+
+    /// The states of resources, each followed by the state that it gives their group.
+    fn states(&self, deltas: &mut Deltas) {
+        let (before, after) = (&*self.before, &*self.after);
+        let mut resources: BTreeMap<Guid, ResourceState> = BTreeMap::new();
+        let mut groups: BTreeMap<Guid, GroupState> = BTreeMap::new();
+        let mut enter_group = |id: Guid, state: GroupState, deltas: &mut Deltas| {
+            if groups.insert(id, state).unwrap_or_else(|| before.group_state(id)) != state {
+                deltas.push((Object::Group(id), Delta::GroupState(state)));
+            }
+        };
+        let first = |id: &Guid| before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state);
+        // A snapshot has no transitions, only their results.
+        let last =
+            before.resources.diff(&after.resources).into_iter().filter_map(|(_, is)| is.map(|r| (r.id, r.state)));
+        for (id, to) in self.transitions.iter().copied().chain(last) {
+            let from = resources.insert(id, to).unwrap_or_else(|| first(&id));
+            let group =
+                [after, before].into_iter().find_map(|state| state.groups.get(&state.resources.get(&id)?.group));
+            let Some(group) = group.filter(|_| from != to) else { continue };
+            deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
+            if !self.transitions.is_empty() {
+                let members = group.resources.iter().map(|id| resources.get(id).copied().unwrap_or_else(|| first(id)));
+                enter_group(group.id, GroupState::of(members), deltas);
+            } else {
+                enter_group(group.id, after.group_state(group.id), deltas);
+            }
+        }
+        for group in before.groups.diff(&after.groups).into_iter().filter_map(|(_, is)| is) {
+            enter_group(group.id, after.group_state(group.id), deltas);
+        }
+    }
+
+    /// What has a meaning beyond being a property, of objects that stay.
+    fn objects(&self, deltas: &mut Deltas) {
+        let (before, after) = (&*self.before, &*self.after);
+        let mut tell = |object: Object, all: &[(Delta, bool)]| {
+            deltas.extend(all.iter().filter(|(_, is_so)| *is_so).map(|(delta, _)| (object.clone(), *delta)));
+        };
+        let mut links = before.later.lost_links != after.later.lost_links;
+        for pair in before.nodes.diff(&after.nodes) {
+            let (Some(was), Some(is)) = pair else { continue };
+            links |= was.state != is.state;
+            let all = [
+                (Delta::NodeState, (was.state, was.paused) != (is.state, is.paused)),
+                (Delta::Drained, was.drain != is.drain && is.drain == DrainStatus::Completed),
+            ];
+            tell(Object::Node(is.id), &all);
+        }
+        for pair in before.groups.diff(&after.groups) {
+            let (Some(was), Some(is)) = pair else { continue };
+            let all =
+                [(Delta::Owner, was.owner != is.owner), (Delta::Owners, was.config.preferred != is.config.preferred)];
+            tell(Object::Group(is.id), &all);
+        }
+        for pair in before.resources.diff(&after.resources) {
+            let (Some(was), Some(is)) = pair else { continue };
+            let all = [
+                (Delta::Renamed, was.config.name != is.config.name),
+                (Delta::Group, was.group != is.group),
+                (Delta::Owners, was.config.possible != is.config.possible),
+                (Delta::Dependencies, was.config.dependencies != is.config.dependencies),
+            ];
+            tell(Object::Resource(is.id), &all);
+        }
+        let level = |state: &ClusterState| (state.hive.dword("", "ClusterFunctionalLevel"), state.later.programs.level);
+        let (was, is) = (level(before), level(after));
+        let all = [
+            (Delta::Renamed, before.config.name != after.config.name),
+            (
+                Delta::Links,
+                links || !Arc::ptr_eq(&before.config, &after.config) && before.config.networks != after.config.networks,
+            ),
+            (Delta::Level(is > was), was != is),
+        ];
+        tell(Object::Cluster, &all);
+    }
+}
+
+/// Whose key this is, and what its values are.
+fn owner_of(path: &str) -> Option<(Object, Delta)> {
+    let is = cluster_api::names::same;
+    let mut names = path.splitn(3, '\\');
+    let (top, id, below) = (names.next()?, names.next(), names.next());
+    let Some(id) = id else {
+        let own = [("", Delta::Properties), ("Parameters", Delta::PrivateProperties), ("Quorum", Delta::Quorum)];
+        return own.into_iter().find(|(name, _)| is(top, name)).map(|(_, delta)| (Object::Cluster, delta));
+    };
+    let kind = KINDS.into_iter().find(|kind| is(top, folder(*kind)))?;
+    let delta =
+        below.map_or(Some(Delta::Properties), |name| is(name, "Parameters").then_some(Delta::PrivateProperties));
+    Object::from_id(kind, id).zip(delta)
+}

@@ -1,0 +1,85 @@
+//! A [`ResourceType`] as plain values, so that the door around it is compiled once and not for each type.
+
+use super::controls::{self, Answer};
+use super::monitor::QuorumLost;
+use crate::{Context, Control, Failure, Progress, Property, Required, ResourceClass, ResourceType};
+
+/// The constants and functions of a type.
+pub(super) struct Declared {
+    pub(super) name: &'static str,
+    pub(super) properties: &'static [Property],
+    pub(super) accepts_unknown: bool,
+    pub(super) class: ResourceClass,
+    pub(super) required: &'static [Required],
+    pub(super) slow_controls: &'static [u32],
+    pub(super) open: fn(Context) -> Result<Box<dyn Methods>, Failure>,
+    pub(super) type_control: fn(u32, &[u8]) -> Control,
+}
+
+impl Declared {
+    pub(super) fn of<T: ResourceType>() -> &'static Declared {
+        &const {
+            Declared {
+                name: T::NAME,
+                properties: T::PROPERTIES,
+                accepts_unknown: T::ACCEPTS_UNKNOWN_PROPERTIES,
+                class: T::CLASS,
+                required: T::REQUIRED_DEPENDENCIES,
+                slow_controls: T::SLOW_CONTROLS,
+                open: |context| Ok(Box::new(T::open(context)?)),
+                type_control: T::type_control,
+            }
+        }
+    }
+}
+
+/// The methods of an instance.
+pub(super) trait Methods: Send + Sync {
+    fn online(&self, progress: &Progress) -> Result<(), Failure>;
+    fn offline(&self, progress: &Progress) -> Result<(), Failure>;
+    fn terminate(&self);
+    fn looks_alive(&self) -> bool;
+    fn is_alive(&self) -> Result<(), Failure>;
+    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure>;
+    fn release(&self) -> Result<(), Failure>;
+    fn control(&self, code: u32, input: &[u8]) -> Result<Answer, Failure>;
+    fn close(self: Box<Self>);
+}
+
+impl<T: ResourceType> Methods for T {
+    fn online(&self, progress: &Progress) -> Result<(), Failure> {
+        ResourceType::online(self, progress)
+    }
+
+    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
+        ResourceType::offline(self, progress)
+    }
+
+    fn terminate(&self) {
+        ResourceType::terminate(self);
+    }
+
+    fn looks_alive(&self) -> bool {
+        ResourceType::looks_alive(self)
+    }
+
+    fn is_alive(&self) -> Result<(), Failure> {
+        ResourceType::is_alive(self)
+    }
+
+    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
+        ResourceType::arbitrate(self, lost)
+    }
+
+    fn release(&self) -> Result<(), Failure> {
+        ResourceType::release(self)
+    }
+
+    fn control(&self, code: u32, input: &[u8]) -> Result<Answer, Failure> {
+        controls::from_type(ResourceType::control(self, code, input))
+    }
+
+    fn close(self: Box<Self>) {
+        ResourceType::close(*self);
+    }
+}
