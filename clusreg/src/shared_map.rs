@@ -34,11 +34,11 @@ pub struct Iter<'a, K, V> {
 }
 
 /// Where an entry is: the chunk, and the place in it.
-type Place = (usize, usize);
+type Position = (usize, usize);
 
 impl<K, V> SharedMap<K, V> {
     /// Where the entry of a key is, or where it would be.
-    fn place<Q: Ord + ?Sized>(&self, key: &Q) -> Result<Place, Place>
+    fn place<Q: Ord + ?Sized>(&self, key: &Q) -> Result<Position, Position>
     where
         K: Borrow<Q>,
     {
@@ -46,7 +46,7 @@ impl<K, V> SharedMap<K, V> {
     }
 
     /// The same for a key that is told by how the others are ordered beside it.
-    fn place_by(&self, order: impl Fn(&K) -> Ordering) -> Result<Place, Place> {
+    fn place_by(&self, order: impl Fn(&K) -> Ordering) -> Result<Position, Position> {
         let ends_before = |chunk: &Chunk<K, V>| chunk.last().is_some_and(|(last, _)| order(last).is_lt());
         let at = self.chunks.partition_point(ends_before);
         let Some(chunk) = self.chunks.get(at) else {

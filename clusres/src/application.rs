@@ -44,7 +44,7 @@ const PUMP_STACK: usize = 128 * 1024;
 /// What to start.
 #[derive(Clone, Debug)]
 pub struct Launch {
-    /// The guard's executable (see [`crate::place::Place::guard`]).
+    /// The guard's executable (see [`crate::place::Surroundings::guard`]).
     pub guard: PathBuf,
     /// The file that holds the process group while the program runs.
     pub pid_file: PathBuf,

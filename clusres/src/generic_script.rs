@@ -28,7 +28,7 @@ use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
 use crate::application::{Application, Ending, Launch};
 use crate::birth;
 use crate::instance::Instance;
-use engine::{Answer, Door, Engine, Silence};
+use engine::{Answer, Engine, Rendezvous, Silence};
 
 mod engine;
 
@@ -265,7 +265,7 @@ impl GenericScript {
         let loaded = match loaded {
             Some(engine) => Ok((engine, Answer::Done)),
             None => {
-                let door = Door::open()?;
+                let door = Rendezvous::open()?;
                 let launch = door.launch(&self.instance, script)?;
                 birth::end_left_over(&launch.pid_file);
                 let application = self.start(entry, era, &launch)?;

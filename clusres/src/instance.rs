@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use resapi::{Context, Failure, providers};
 
-use crate::place::{self, Place};
+use crate::place::{self, Surroundings};
 use crate::tables;
 
 /// The surroundings of one built-in resource.
@@ -13,7 +13,7 @@ pub(crate) struct Instance {
     /// Name, properties, log.
     pub(crate) context: Context,
     /// Node and directories.
-    pub(crate) place: Place,
+    pub(crate) place: Surroundings,
     /// The id of the resource; empty when the monitor did not tell it (see [`place::opening`]).
     pub(crate) id: String,
 }

@@ -2,7 +2,7 @@
 //! program that guards applications.
 //!
 //! A resource type is written for one computer and learns from its surroundings on which one it runs. On Windows that
-//! is the computer name and the disks that are attached; here it is a [`Place`]. A monitor says it once, with
+//! is the computer name and the disks that are attached; here it is a [`Surroundings`]. A monitor says it once, with
 //! [`settle`] or by the environment variables below, before it opens the first resource. An instance keeps the place
 //! in which it was opened. A process that plays several nodes (a test) uses [`within`] around each Open.
 
@@ -30,7 +30,7 @@ pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
 
 /// The surroundings of a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct Surroundings {
     /// The name of this node.
     pub node: String,
     /// All nodes of the cluster see this directory: address claims, names, disks.
@@ -41,10 +41,10 @@ pub struct Place {
     pub guard: PathBuf,
 }
 
-static SETTLED: OnceLock<Place> = OnceLock::new();
+static SETTLED: OnceLock<Surroundings> = OnceLock::new();
 
 thread_local! {
-    static WITHIN: RefCell<Vec<Place>> = const { RefCell::new(Vec::new()) };
+    static WITHIN: RefCell<Vec<Surroundings>> = const { RefCell::new(Vec::new()) };
     static OPENING: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
@@ -53,7 +53,7 @@ thread_local! {
 ///
 /// # Errors
 /// 5023 when the process is settled elsewhere already.
-pub fn settle(place: Place) -> Result<(), Failure> {
+pub fn settle(place: Surroundings) -> Result<(), Failure> {
     let settled = SETTLED.get_or_init(|| place.clone());
     if *settled == place {
         Ok(())
@@ -69,7 +69,7 @@ pub fn settle(place: Place) -> Result<(), Failure> {
 }
 
 /// Runs `work` with `place` as the surroundings of every resource that is opened on this thread meanwhile.
-pub fn within<T>(place: &Place, work: impl FnOnce() -> T) -> T {
+pub fn within<T>(place: &Surroundings, work: impl FnOnce() -> T) -> T {
     struct Leave;
     impl Drop for Leave {
         fn drop(&mut self) {
@@ -104,7 +104,7 @@ pub(crate) fn opened_id() -> String {
 ///
 /// # Errors
 /// 5023 with the name of the variable that is missing.
-pub fn current() -> Result<Place, Failure> {
+pub fn current() -> Result<Surroundings, Failure> {
     if let Some(place) = WITHIN.with_borrow(|places| places.last().cloned()) {
         return Ok(place);
     }
@@ -114,7 +114,7 @@ pub fn current() -> Result<Place, Failure> {
     from_variables(|name| std::env::var_os(name))
 }
 
-fn from_variables(read: impl Fn(&str) -> Option<OsString>) -> Result<Place, Failure> {
+fn from_variables(read: impl Fn(&str) -> Option<OsString>) -> Result<Surroundings, Failure> {
     let needed = |name: &str| {
         read(name).filter(|value| !value.is_empty()).ok_or_else(|| {
             Failure::new(
@@ -130,7 +130,7 @@ fn from_variables(read: impl Fn(&str) -> Option<OsString>) -> Result<Place, Fail
         Some(guard) => PathBuf::from(guard),
         None => std::env::current_exe().map_err(Failure::from)?,
     };
-    Ok(Place { node: node.to_string_lossy().into_owned(), shared_dir, run_dir, guard })
+    Ok(Surroundings { node: node.to_string_lossy().into_owned(), shared_dir, run_dir, guard })
 }
 
 /// The address of this node: that of its Cluster service, else the one that every computer has.
@@ -139,7 +139,7 @@ pub(crate) fn service_host() -> String {
     service.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |address| address.ip()).to_string()
 }
 
-impl Place {
+impl Surroundings {
     /// Where address claims lie.
     pub fn addresses(&self) -> PathBuf {
         addresses_in(&self.shared_dir)
@@ -200,8 +200,8 @@ pub(crate) fn file_name(text: &str) -> String {
 mod tests {
     use super::*;
 
-    fn place(node: &str) -> Place {
-        Place { node: node.into(), shared_dir: "/s".into(), run_dir: "/r".into(), guard: "/g".into() }
+    fn place(node: &str) -> Surroundings {
+        Surroundings { node: node.into(), shared_dir: "/s".into(), run_dir: "/r".into(), guard: "/g".into() }
     }
 
     #[test]

@@ -110,7 +110,7 @@ fn terminate_cuts_a_pending_online_short() {
     let cluster = Cluster::new();
     // A guard that takes its time: it does not say that it has started anything.
     let guard = cluster.script("slow-guard", "exec sleep 600");
-    let place = clusres::place::Place { guard: guard.into(), ..cluster.place("n1") };
+    let place = clusres::place::Surroundings { guard: guard.into(), ..cluster.place("n1") };
     let app = cluster.open_in::<GenericApplication>(&place, "app", &[("CommandLine", text("true"))]);
     app.start_online();
     let begun = Instant::now();

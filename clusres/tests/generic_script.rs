@@ -5,7 +5,7 @@ use crate::common;
 use std::time::{Duration, Instant};
 
 use clusres::GenericScript;
-use clusres::place::Place;
+use clusres::place::Surroundings;
 use common::{Cluster, assert_logged, eventually, log, number, text};
 use resapi::Value;
 use resapi::testing::{Outcome, Resource};
@@ -182,7 +182,7 @@ exec bash -c '
         common::GUARD,
         cluster.path("calls").display()
     );
-    let place = Place { guard: cluster.script("engine.sh", &body).into(), ..cluster.place("n1") };
+    let place = Surroundings { guard: cluster.script("engine.sh", &body).into(), ..cluster.place("n1") };
     let script = cluster.script("web.vbs", "");
     std::fs::write(&script, "Function Online\nEnd Function\n").expect("ours");
     let resource = cluster.open_in::<GenericScript>(&place, "scripted", &[("ScriptFilepath", text(&script))]);

@@ -13,13 +13,13 @@
 //!    at once. `Release` is called on what this node owns and does not need.
 
 use crate::Guid;
+use crate::arbitration::Intent;
 use crate::call::Status;
 use crate::engine::Engine;
 use crate::event::Effect;
 use crate::executor::{self, Arbitration};
 use crate::replica::{Stored, VoterId};
 use crate::state::Command;
-use crate::wish::Wish;
 use crate::witness::Hosted;
 use crate::{ArbitrationStep, Component, Level, Subject};
 use crate::{Millis, Time};
@@ -141,13 +141,13 @@ impl Engine {
         }
         self.follow_quorum_resource();
         self.note_need();
-        match self.wish() {
-            Wish::Host(why) => self.fight(why),
+        match self.intent() {
+            Intent::Host(why) => self.fight(why),
             // What is owned without being used keeps others from it.
-            Wish::Keep if !self.arbiter.is_busy() => self.release(),
-            Wish::Keep => {}
-            Wish::Free => self.release(),
-            Wish::Leave(why) => self.give_up_witness(why),
+            Intent::Keep if !self.arbiter.is_busy() => self.release(),
+            Intent::Keep => {}
+            Intent::Free => self.release(),
+            Intent::Leave(why) => self.give_up_witness(why),
         }
         self.arbitrate_when_open();
         self.limit_arbitration();
@@ -213,7 +213,7 @@ impl Engine {
             // Won before and never released: only the store is missing.
             return self.arbitrated(resource, round, 0);
         }
-        let may_run = self.standing.may_run();
+        let may_run = self.participation.may_run();
         match self.executor.arbitrate(resource, round, may_run) {
             Arbitration::Wait => {}
             Arbitration::Call(call) => self.push(*call),
@@ -467,7 +467,7 @@ impl Engine {
     fn tell_left(&mut self) {
         let me = self.config.node;
         let host = self.state().quorum.witness.as_ref().and_then(|w| w.host).filter(|h| h.node == me);
-        let Some(host) = host.filter(|_| self.standing.may_run()) else { return };
+        let Some(host) = host.filter(|_| self.participation.may_run()) else { return };
         if self.arbiter.telling.is_some_and(|(e, s)| e == host.epoch && self.requests.is_waiting(s)) {
             return;
         }

@@ -134,9 +134,9 @@ impl Engine {
             return false;
         }
         let speaker = message.speaker;
-        let seat = self.seat().map(|seat| (seat.term(), seat.matched(speaker.voter).unwrap_or(0)));
+        let leading = self.leading().map(|leading| (leading.term(), leading.matched(speaker.voter).unwrap_or(0)));
         // What was acknowledged in a term that is over may have been replaced since.
-        let acknowledged = seat.filter(|(term, matched)| *matched > 0 && speaker.began.term <= *term);
+        let acknowledged = leading.filter(|(term, matched)| *matched > 0 && speaker.began.term <= *term);
         let acknowledged = || acknowledged.map_or(Reach::default(), |(term, index)| Reach { term, index });
         let belief = self.memory.judge(speaker, acknowledged);
         if belief == Belief::Believed || self.config.sabotage.believe_everybody {

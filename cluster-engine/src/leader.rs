@@ -133,7 +133,7 @@ impl Engine {
 
     /// Many waiting proposals go into one entry, and the next entry waits until the disk has the last one.
     fn propose(&mut self) {
-        while !self.queue.is_empty() && self.seat().is_some_and(Replica::can_take_proposals) {
+        while !self.queue.is_empty() && self.leading().is_some_and(Replica::can_take_proposals) {
             let mut batch = LogBatch { at: self.cluster_time(), proposals: self.queue.next_entry() };
             let bytes = loop {
                 let bytes = batch.to_bytes();
@@ -143,7 +143,7 @@ impl Engine {
                 }
                 self.queue.put_back(batch.proposals.split_off(count / 2));
             };
-            if self.seat_mut().is_none_or(|seat| seat.propose(bytes).is_err()) {
+            if self.leading_mut().is_none_or(|leading| leading.propose(bytes).is_err()) {
                 // What was taken out comes again from its proposers.
                 self.queue.clear();
                 return;
@@ -155,8 +155,8 @@ impl Engine {
     /// Gives leadership to the voter that is furthest, when there is another one that is heard and stays. A node's own
     /// voter comes before the witness, which leads only where it has to.
     pub(crate) fn hand_over_leadership(&mut self) {
-        let Some(seat) = self.seat() else { return };
-        let (leads, voters) = (seat.id(), seat.voters().voters.clone());
+        let Some(leading) = self.leading() else { return };
+        let (leads, voters) = (leading.id(), leading.voters().voters.clone());
         let own = self.config.voter;
         let is_heard = |v: &VoterId| {
             let Some(node) = self.node_of(*v) else { return false };
@@ -175,7 +175,7 @@ impl Engine {
         let best = voters
             .into_iter()
             .filter(|v| *v != leads && is_heard(v) && can_lead(v))
-            .max_by_key(|v| (is_witness(v) != nodes_vote, *v == own, seat.matched(*v), std::cmp::Reverse(*v)));
+            .max_by_key(|v| (is_witness(v) != nodes_vote, *v == own, leading.matched(*v), std::cmp::Reverse(*v)));
         let Some(best) = best else { return };
         let brake = Millis(self.detection().0 / HAND_OVERS_PER_DETECTION);
         if self.duties.handed_over.is_some_and(|at| self.now.since(at) < brake) {
@@ -183,9 +183,9 @@ impl Engine {
         }
         self.duties.handed_over = Some(self.now);
         // The witness hands over to nodes only: with a disk alone there is nobody else, and it goes on.
-        if let Some(seat) = self.seat_mut() {
+        if let Some(leading) = self.leading_mut() {
             // Refused when it is under way already.
-            let _ = seat.transfer(best);
+            let _ = leading.transfer(best);
         }
     }
 

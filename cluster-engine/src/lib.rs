@@ -11,16 +11,16 @@
 //! | [`replica`] | raft: how they agree |
 //! | [`membership`] | heartbeats, leases, and when a silent node is certain to have stopped everything |
 //! | `executor`, `attention` | makes true on this node what the state asks of it, and looks only where something changed |
-//! | `standing` | this node's own standing: lease, start, leaving |
+//! | `participation` | this node's own standing: lease, start, leaving |
 //! | `leader` | what only the leader does |
 //! | `monitors` | the loss of a Resource Monitor |
 //! | `voters` | how the leader moves votes towards what the quorum rules want |
-//! | `seat` | by which voter this node leads |
+//! | `leadership` | by which voter this node leads |
 //! | `cluster_time` | what entries are stamped with |
-//! | `contact` | who was heard when, and what that proves |
+//! | `lease` | who was heard when, and what that proves |
 //! | `wires` | members that do not hear each other |
 //! | `links` | the ways to other nodes where there are several networks |
-//! | `wish` | where the witness should be |
+//! | `arbitration` | where the witness should be |
 //! | `arbiter` | how this node fights for the quorum device, and what follows |
 //! | `witness` | the witness voter while this node hosts it |
 //! | `hearing` | what other engines say, and whether their stores can be believed |
@@ -32,12 +32,12 @@
 #![forbid(unsafe_code)]
 
 mod arbiter;
+mod arbitration;
 mod attention;
 pub mod call;
 mod clients;
 mod cluster_time;
 mod config;
-mod contact;
 mod engine;
 mod event;
 mod executor;
@@ -46,23 +46,23 @@ mod hearing;
 mod id;
 mod images;
 mod leader;
+mod leadership;
+mod lease;
 mod lineage;
 mod links;
 pub mod membership;
 mod monitors;
 mod notice;
+mod participation;
 pub mod quorum;
 mod reads;
 pub mod replica;
 mod requests;
-mod seat;
 mod siblings;
-mod standing;
 pub mod state;
 mod ticks;
 mod voters;
 mod wires;
-mod wish;
 mod witness;
 
 pub use clients::CLIENT_TIMEOUT;

@@ -76,7 +76,7 @@ impl Engine {
     /// Keeps force quorum, prevent quorum and rejoining going.
     pub(crate) fn keep_lineage(&mut self) {
         self.rejoin();
-        if self.prevented && self.standing.may_run() && self.is_member() {
+        if self.prevented && self.participation.may_run() && self.is_member() {
             self.prevented = false;
             self.replica.set_may_lead(true);
         }

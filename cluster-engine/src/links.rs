@@ -154,7 +154,7 @@ impl Engine {
     /// A node with several addresses says once which they are.
     pub(crate) fn tell_interfaces(&mut self) {
         let (node, addresses) = (self.config.node, &self.config.interfaces);
-        if self.links.has_told || addresses.is_empty() || !self.standing.may_run() {
+        if self.links.has_told || addresses.is_empty() || !self.participation.may_run() {
             return;
         }
         self.links.has_told = true;

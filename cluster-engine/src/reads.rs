@@ -165,7 +165,7 @@ impl Engine {
             return true;
         }
         let context = self.reads.next_context;
-        if self.seat_mut().is_none_or(|seat| seat.read(context).is_err()) {
+        if self.leading_mut().is_none_or(|leading| leading.read(context).is_err()) {
             return false;
         }
         self.reads.next_context += 1;

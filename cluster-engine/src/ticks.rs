@@ -22,7 +22,7 @@ impl Engine {
             && self.reads.is_idle()
             && self.executor.is_at_rest()
             && self.arbiter.is_at_rest()
-            && self.standing.may_run()
+            && self.participation.may_run()
             && !self.is_leaving()
             && self.rejoining.is_none()
     }
@@ -30,7 +30,7 @@ impl Engine {
     /// Would another round of this step find nothing to do?
     pub(crate) fn is_settled(&self) -> bool {
         let is_drained = self.replica.is_drained() && self.arbiter.hosted().is_none_or(|h| h.replica.is_drained());
-        is_drained && self.executor.is_at_rest() && self.standing.may_run() && !self.is_leaving()
+        is_drained && self.executor.is_at_rest() && self.participation.may_run() && !self.is_leaving()
     }
 
     /// Ticks that have passed unnoticed, as was foreseen. After a longer pause they do not count.

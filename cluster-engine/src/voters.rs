@@ -8,8 +8,8 @@
 use std::collections::BTreeSet;
 
 use crate::NodeId;
-use crate::contact::WitnessHealth;
 use crate::engine::Engine;
+use crate::lease::WitnessHealth;
 use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance_beside};
 use crate::replica::{VoterChange, VoterId, Voters};
 use crate::state::{ClusterState, Node, NodeState};
@@ -28,15 +28,15 @@ impl Engine {
     /// Proposes the next change, if one is due. Refused while another one is under way, or a learner is behind: then it is
     /// asked for again at the next step.
     pub(crate) fn keep_voters(&mut self) {
-        let Some(seat) = self.seat() else { return };
-        let (present, leads) = (seat.voters(), seat.id());
+        let Some(leading) = self.leading() else { return };
+        let (present, leads) = (leading.voters(), leading.id());
         // A cluster that stops keeps its votes: any majority of them can start it again.
         let stays = |node: &Node| node.state == NodeState::Up && !node.leaving;
         if self.state().whole.stopping || !self.state().nodes.values().any(stays) {
             return;
         }
         // It is asked for at every step, and the answer is nearly always that nothing is to be changed.
-        let state = (seat.applied(), self.state().applied, leads);
+        let state = (leading.applied(), self.state().applied, leads);
         let basis = Basis { state, is_hosted: self.witness_host().is_some(), health: self.witness_health() };
         if self.voters_at_rest == Some(basis) {
             return;
@@ -47,7 +47,7 @@ impl Engine {
         if matches!(change, VoterChange::Demote(id) | VoterChange::Remove(id) if id == leads) {
             return self.hand_over_leadership();
         }
-        let proposed = self.seat_mut().is_some_and(|seat| seat.change_voters(change).is_ok());
+        let proposed = self.leading_mut().is_some_and(|leading| leading.change_voters(change).is_ok());
         if proposed {
             self.has_proposed = true;
             self.note(Level::Debug, Component::Quorum, format!("Change of voters proposed: {change:?}."));

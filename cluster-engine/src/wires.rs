@@ -28,7 +28,7 @@ pub(crate) struct Wires {
 impl Engine {
     /// With the heartbeats of this node: who has sent none?
     pub(crate) fn miss_members(&mut self) {
-        if !self.standing.may_run() {
+        if !self.participation.may_run() {
             self.wires.outside = self.now;
             return;
         }
@@ -60,7 +60,7 @@ impl Engine {
         let (least, most) = (self.detection().0 / NEARLY_REMOVED, self.detection().0);
         let was_silent = self.wires.silent.remove(&from) || (least..most).contains(&silence.0);
         let is_member = |node: &Node| node.state == NodeState::Up && node.incarnation == incarnation;
-        if !was_silent || !self.standing.may_run() || !self.state().nodes.get(&from).is_some_and(is_member) {
+        if !was_silent || !self.participation.may_run() || !self.state().nodes.get(&from).is_some_and(is_member) {
             return;
         }
         let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(from));

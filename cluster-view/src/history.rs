@@ -108,7 +108,7 @@ impl NoticeView {
     #[must_use]
     pub fn of(notice: &Notice, node: &str) -> NoticeView {
         NoticeView {
-            id: notice.place.map(|p| Place(p).to_string()),
+            id: notice.place.map(|p| Cursor(p).to_string()),
             time: rfc3339(notice.at),
             level: level_word(notice.level).to_owned(),
             component: notice.component.tag().to_owned(),
@@ -159,20 +159,20 @@ pub fn level_of_word(word: &str) -> Option<Level> {
 
 /// A place in the log as text, `<index>.<number>`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place(pub LogPlace);
+pub struct Cursor(pub LogPlace);
 
-impl fmt::Display for Place {
+impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.0.index, self.0.number)
     }
 }
 
-impl FromStr for Place {
+impl FromStr for Cursor {
     type Err = ();
 
-    fn from_str(text: &str) -> Result<Place, ()> {
+    fn from_str(text: &str) -> Result<Cursor, ()> {
         let (index, number) = text.split_once('.').ok_or(())?;
-        Ok(Place(LogPlace { index: index.parse().map_err(|_| ())?, number: number.parse().map_err(|_| ())? }))
+        Ok(Cursor(LogPlace { index: index.parse().map_err(|_| ())?, number: number.parse().map_err(|_| ())? }))
     }
 }
 

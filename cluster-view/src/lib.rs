@@ -22,7 +22,7 @@ pub use self::change::{Accepted, Changed, ImportRowView, ImportView, Rest};
 pub use self::cluster::{ClusterView, InterfaceView, NameView, NetworkView};
 pub use self::group::{CandidateView, GroupView, MovingView, PlacementView};
 pub use self::history::{
-    ChangeView, NoticeView, Place, Snapshot, SubjectView, level_of_word, level_word, rfc3339, subject,
+    ChangeView, Cursor, NoticeView, Snapshot, SubjectView, level_of_word, level_word, rfc3339, subject,
 };
 pub use self::node::NodeView;
 pub use self::node::{dynamic_weight, needs_prevent_quorum, status_bits};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use resapi_sys_mock::codes::control;
-use resapi_sys_mock::guard::table::{CONTROL_CODES, EntryPoint, FUNCTIONS, Place, Usage, verdict};
+use resapi_sys_mock::guard::table::{CONTROL_CODES, CallSite, EntryPoint, FUNCTIONS, Usage, verdict};
 
 const AVOID_CALLS: &str = include_str!("../../docs/reference/data/avoid-calls.csv");
 const ALL_FUNCTIONS: [&str; 2] = [
@@ -20,18 +20,18 @@ fn rows() -> Vec<(&'static str, &'static str, &'static str)> {
     rows.collect()
 }
 
-fn places() -> Vec<Place> {
-    EntryPoint::ALL.into_iter().map(Place::EntryPoint).chain([Place::Worker, Place::Other]).collect()
+fn places() -> Vec<CallSite> {
+    EntryPoint::ALL.into_iter().map(CallSite::EntryPoint).chain([CallSite::Worker, CallSite::Other]).collect()
 }
 
 /// The rules as reference 01.9 writes them, apart from the code under test.
-fn is_forbidden(usage: &str, place: Place) -> bool {
-    let is_entry_point = matches!(place, Place::EntryPoint(_));
+fn is_forbidden(usage: &str, place: CallSite) -> bool {
+    let is_entry_point = matches!(place, CallSite::EntryPoint(_));
     match usage {
         "do-not-use" => true,
         "worker-thread-only" => is_entry_point,
         "some-entry-points-ok" => {
-            let Place::EntryPoint(entry) = place else { return false };
+            let CallSite::EntryPoint(entry) = place else { return false };
             ["Close", "Offline", "Online", "Open", "Terminate"].contains(&entry.name())
         }
         other => panic!("the table has a usage {other}"),

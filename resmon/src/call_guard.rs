@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use resapi_sys_mock::codes::win32::ERROR_RESOURCE_CALL_TIMED_OUT;
-use resapi_sys_mock::guard::table::{EntryPoint, Forbidden, Place, verdict};
+use resapi_sys_mock::guard::table::{CallSite, EntryPoint, Forbidden, verdict};
 use resapi_sys_mock::wide;
 
 use crate::clock::lock;
@@ -126,21 +126,21 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         GuardMode::Deadlock => {
             let limit_ms = watched.map_or(TYPE_DEADLOCK_TIMEOUT_MS, |watched| watched.limit_ms);
             // In an entry point the service ends this monitor before the sleep does, as DeadlockTimeout is watched there.
-            let spare = if matches!(place, Place::EntryPoint(_)) { u64::from(limit_ms) } else { 0 };
+            let spare = if matches!(place, CallSite::EntryPoint(_)) { u64::from(limit_ms) } else { 0 };
             std::thread::sleep(Duration::from_millis(u64::from(limit_ms) + spare));
             Err(ERROR_RESOURCE_CALL_TIMED_OUT)
         }
     }
 }
 
-fn place() -> (Place, Option<Arc<Watched>>) {
+fn place() -> (CallSite, Option<Arc<Watched>>) {
     HERE.with_borrow(|here| match here {
         Some(Here::Entry(watched)) => {
             let entry = EntryPoint::of_name(watched.call).unwrap_or(EntryPoint::Startup);
-            (Place::EntryPoint(entry), Some(Arc::clone(watched)))
+            (CallSite::EntryPoint(entry), Some(Arc::clone(watched)))
         }
-        Some(Here::Worker(watched)) => (Place::Worker, watched.clone()),
-        None => (Place::Other, None),
+        Some(Here::Worker(watched)) => (CallSite::Worker, watched.clone()),
+        None => (CallSite::Other, None),
     })
 }
 
@@ -167,15 +167,15 @@ fn mode(monitor: &dyn MonitorSide, resource_type: &str) -> GuardMode {
 fn tell(
     monitor: &dyn MonitorSide,
     forbidden: Forbidden,
-    place: Place,
+    place: CallSite,
     mode: GuardMode,
     watched: Option<&Watched>,
     resource_type: String,
     dll_name: String,
 ) {
     let entry_point = match place {
-        Place::EntryPoint(entry) => Some(entry.name()),
-        Place::Worker | Place::Other => None,
+        CallSite::EntryPoint(entry) => Some(entry.name()),
+        CallSite::Worker | CallSite::Other => None,
     };
     let resource = watched.and_then(|watched| watched.resource);
     let key = (resource_type.clone(), resource.map(|id| id.0), forbidden.row, entry_point.unwrap_or(place.word()));
@@ -233,20 +233,20 @@ mod tests {
 
     #[test]
     fn threads_are_told_apart() {
-        assert_eq!(place().0, Place::Other);
+        assert_eq!(place().0, CallSite::Other);
         let pass = inside(&watched("Online"), || {
-            assert_eq!(place().0, Place::EntryPoint(EntryPoint::Online));
+            assert_eq!(place().0, CallSite::EntryPoint(EntryPoint::Online));
             worker_pass()
         });
-        assert_eq!(place().0, Place::Other);
+        assert_eq!(place().0, CallSite::Other);
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 worker_begins(pass);
                 let (place_of, of) = place();
-                assert_eq!(place_of, Place::Worker);
+                assert_eq!(place_of, CallSite::Worker);
                 assert_eq!(of.and_then(|of| of.resource), Some(Guid(1)));
                 worker_ends();
-                assert_eq!(place().0, Place::Other);
+                assert_eq!(place().0, CallSite::Other);
                 // A pass is good once.
                 worker_begins(pass);
                 assert!(place().1.is_none());
@@ -263,7 +263,7 @@ mod tests {
     #[test]
     fn every_call_into_a_library_has_a_known_name() {
         for entry in EntryPoint::ALL {
-            inside(&watched(entry.name()), || assert_eq!(place().0, Place::EntryPoint(entry)));
+            inside(&watched(entry.name()), || assert_eq!(place().0, CallSite::EntryPoint(entry)));
         }
     }
 }

@@ -49,7 +49,7 @@ enum Refused {
     )]
     OtherMessage,
     #[error("{0}")]
-    Place(String),
+    Surroundings(String),
     #[error("a process can be a monitor only once")]
     Twice,
 }
@@ -82,7 +82,7 @@ fn begin(address: SocketAddr, token: String, built_in: Vec<BuiltIn>) -> Result<(
     let calls_dir = match FRAMES.read(&socket)? {
         Some(ToMonitor::Welcome { node, node_id: _, shared_dir, run_dir }) => {
             let calls_dir = surroundings::own_path(&run_dir);
-            surroundings::settle(node, shared_dir, run_dir).map_err(Refused::Place)?;
+            surroundings::settle(node, shared_dir, run_dir).map_err(Refused::Surroundings)?;
             calls_dir
         }
         Some(_) => return Err(Refused::OtherMessage),

@@ -16,7 +16,7 @@ use resapi_sys_mock::codes::win32::{ERROR_BUSY, ERROR_RESMON_INVALID_STATE};
 
 use crate::checkpoints::Kept;
 use crate::clock::{lock, now_ms};
-use crate::dll::door::{Door, Resid};
+use crate::dll::door::{LoadedType, Resid};
 use crate::dll::host;
 use crate::instance_state::{InstanceState, Phase, Step, named};
 use crate::monitor::Monitor;
@@ -96,7 +96,7 @@ struct Inner {
 
 /// What exists between Open and Close.
 struct Opened {
-    door: Arc<Door>,
+    door: Arc<LoadedType>,
     resid: Resid,
     handle: isize,
 }

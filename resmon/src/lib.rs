@@ -32,7 +32,6 @@ mod monitor;
 mod outbox;
 mod output;
 mod poller;
-#[expect(missing_docs, reason = "the sentence of each variant says what its fields are")]
 pub mod protocol;
 mod registry_link;
 pub mod rehearsal;

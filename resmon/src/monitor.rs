@@ -21,7 +21,7 @@ use crate::call_guard;
 use crate::call_record::CallRecord;
 use crate::clock::{lock, now_ms};
 use crate::controls::{self, Target};
-use crate::dll::door::{Door, Probed};
+use crate::dll::door::{LoadedType, Probed};
 use crate::dll::handles::MAX_RESOURCES;
 use crate::dll::provider::{LoadError, Providers};
 use crate::dll::{self, MonitorSide};
@@ -311,7 +311,7 @@ impl Monitor {
         &self,
         spec: &TypeSpec,
         watched: &dyn Fn(&'static str) -> Watched,
-    ) -> Result<Arc<Door>, LoadError> {
+    ) -> Result<Arc<LoadedType>, LoadError> {
         let door = self.timed(watched("Startup"), || self.providers.door(spec))?;
         door.once_started(|| {
             for code in [CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2] {

@@ -33,7 +33,7 @@ mod system {
     /// Tells the built-in types where they are.
     pub(crate) fn settle(node: String, shared_dir: PathBuf, run_dir: PathBuf) -> Result<(), String> {
         let guard = std::env::current_exe().map_err(|error| format!("cannot find the own executable: {error}"))?;
-        let place = clusres::place::Place { node, shared_dir, run_dir, guard };
+        let place = clusres::place::Surroundings { node, shared_dir, run_dir, guard };
         clusres::place::settle(place).map_err(|failure| failure.message)
     }
 
@@ -101,7 +101,7 @@ mod system {
     pub(crate) fn settle(node: String, shared_dir: PathBuf, _run_dir: PathBuf) -> Result<(), String> {
         let own = std::env::current_exe().map_err(|error| format!("cannot find the own executable: {error}"))?;
         let (shared_dir, program) = (own_path(&shared_dir), own.display().to_string());
-        generic_service::settle(generic_service::Place { node, shared_dir, program, system: &Windows });
+        generic_service::settle(generic_service::Surroundings { node, shared_dir, program, system: &Windows });
         Ok(())
     }
 

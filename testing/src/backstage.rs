@@ -388,9 +388,9 @@ pub(crate) fn node_name(world: &World, node: NodeId) -> String {
 }
 
 /// The backstage as the world knows it.
-pub(crate) struct Door(pub(crate) Rc<RefCell<Backstage>>);
+pub(crate) struct SharedBackstage(pub(crate) Rc<RefCell<Backstage>>);
 
-impl Host for Door {
+impl Host for SharedBackstage {
     fn attend(&mut self, world: &mut World) -> Option<Time> {
         self.0.borrow_mut().turn(world)
     }

@@ -18,7 +18,7 @@ use resapi_sys_mock::codes::win32::{self, ERROR_RESOURCE_PROPERTIES_STORED, ERRO
 use resapi_sys_mock::property_list;
 use resmon::rehearsal::{Fault, Library};
 
-use crate::backstage::{Backstage, Called, Door, node_name};
+use crate::backstage::{Backstage, Called, SharedBackstage, node_name};
 use crate::{EntryPoint, Setting};
 
 /// How long the cluster may take for anything, in its own time: longer than all time limits by default.
@@ -57,7 +57,7 @@ impl Cluster {
         formed.expect("a cluster without faults forms");
         let backstage = Rc::new(RefCell::new(Backstage::new()));
         let world = stage.world_mut().expect("it has just been formed");
-        world.set_host(Box::new(Door(Rc::clone(&backstage))));
+        world.set_host(Box::new(SharedBackstage(Rc::clone(&backstage))));
         Cluster { stage, backstage }
     }
 

@@ -77,7 +77,6 @@ pub use setting::Setting;
 
 /// An entry point of a resource type, for [`Cluster::fault`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "they are the entry points of the interface")]
 pub enum EntryPoint {
     Open,
     Close,

@@ -19,7 +19,7 @@ mod place;
 mod service;
 
 #[cfg(windows)]
-pub use place::{Place, Process, System, settle};
+pub use place::{Process, Surroundings, System, settle};
 
 #[cfg(windows)]
 resapi::table!(

@@ -29,7 +29,7 @@ pub trait System: Send + Sync + std::fmt::Debug {
 
 /// The surroundings of all resources of this process.
 #[derive(Debug)]
-pub struct Place {
+pub struct Surroundings {
     /// The name of this node.
     pub node: String,
     /// The directory that all nodes of the cluster see, as Windows writes it.
@@ -40,16 +40,16 @@ pub struct Place {
     pub system: &'static dyn System,
 }
 
-static SETTLED: OnceLock<Place> = OnceLock::new();
+static SETTLED: OnceLock<Surroundings> = OnceLock::new();
 
 /// Says where this process is. Called by the monitor before it opens the first resource; a second call changes nothing.
-pub fn settle(place: Place) {
+pub fn settle(place: Surroundings) {
     SETTLED.get_or_init(|| place);
 }
 
 /// # Errors
 /// 5023 when nobody has said it.
-pub(crate) fn current() -> Result<&'static Place, Failure> {
+pub(crate) fn current() -> Result<&'static Surroundings, Failure> {
     let missing = || Failure::new(win32::ERROR_INVALID_STATE, "this monitor was not told on which node it is");
     SETTLED.get().ok_or_else(missing)
 }

@@ -8,7 +8,7 @@ use windows_service::Error;
 use windows_service::service::{Service, ServiceAccess, ServiceState, ServiceStatus};
 use windows_service::service_manager::{ServiceManager, ServiceManagerAccess};
 
-use crate::place::{self, Place, Process};
+use crate::place::{self, Process, Surroundings};
 use crate::{arguments, command, names};
 
 /// How often the state of a service is asked for while it changes.
@@ -30,7 +30,7 @@ const GENERAL: u32 = 31;
 /// A resource of the type.
 pub(crate) struct GenericService {
     context: Context,
-    place: &'static Place,
+    place: &'static Surroundings,
     /// The process of the service, from the moment in which the service runs.
     process: Mutex<Option<Box<dyn Process>>>,
 }

@@ -70,18 +70,18 @@ pub(super) struct Engine {
 }
 
 /// A place where an engine will connect.
-pub(super) struct Door {
+pub(super) struct Rendezvous {
     listener: TcpListener,
     token: String,
 }
 
-impl Door {
-    pub(super) fn open() -> Result<Door, Failure> {
+impl Rendezvous {
+    pub(super) fn open() -> Result<Rendezvous, Failure> {
         let mut bytes = [0; 16];
         File::open("/dev/urandom").and_then(|mut chance| chance.read_exact(&mut bytes))?;
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         listener.set_nonblocking(true)?;
-        Ok(Door { listener, token: bytes.iter().map(|byte| format!("{byte:02x}")).collect() })
+        Ok(Rendezvous { listener, token: bytes.iter().map(|byte| format!("{byte:02x}")).collect() })
     }
 
     /// The program for this script.

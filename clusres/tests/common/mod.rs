@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use clusres::place::{self, Place};
+use clusres::place::{self, Surroundings};
 use resapi::testing::{self, Resource};
 use resapi::{ResourceType, Value};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
@@ -36,8 +36,8 @@ impl Cluster {
         self.path("shared")
     }
 
-    pub fn place(&self, node: &str) -> Place {
-        Place { node: node.into(), shared_dir: self.shared(), run_dir: self.path(node), guard: GUARD.into() }
+    pub fn place(&self, node: &str) -> Surroundings {
+        Surroundings { node: node.into(), shared_dir: self.shared(), run_dir: self.path(node), guard: GUARD.into() }
     }
 
     /// Opens a resource on a node, with an id made of its name as the Cluster service would give one.
@@ -45,7 +45,7 @@ impl Cluster {
         self.open_in::<T>(&self.place(node), name, properties)
     }
 
-    pub fn open_in<T: ResourceType>(&self, place: &Place, name: &str, properties: &[(&str, Value)]) -> Resource {
+    pub fn open_in<T: ResourceType>(&self, place: &Surroundings, name: &str, properties: &[(&str, Value)]) -> Resource {
         let open = || testing::open::<T>(name, properties).expect("opens");
         place::within(place, || place::opening(&id_of(name), open))
     }

@@ -1,6 +1,6 @@
 //! The replica: its state, how it starts, what it is told (ticks, messages, durable writes), and what it can be asked.
 //!
-//! The rest of it stands in `ready.rs` (turning raft-rs's readies into outs) and `asks.rs` (proposals, reads, changes).
+//! The rest of it stands in `ready.rs` (turning raft-rs's readies into outs) and `requests.rs` (proposals, reads, changes).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -10,8 +10,8 @@ use raft::{Config, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, State
 
 use super::config::{ReplicaConfig, ReplicaError};
 use super::log::Log;
+use super::outputs::{MAX_UNCOMMITTED_BYTES, Out};
 use super::reads::Reads;
-use super::said::{MAX_UNCOMMITTED_BYTES, Out};
 use super::store::{HardState, Reach, SnapshotImage, Stored};
 use super::turns::{self, LastLed};
 use super::voters::{VoterId, Voters};

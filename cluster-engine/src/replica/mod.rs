@@ -10,7 +10,7 @@
 //! | rule | kept in |
 //! |---|---|
 //! | 1 a leader's messages wait until its term and vote are durable | `ready.rs`, `hold_until` |
-//! | 2 a leader that is no voter serves nothing and resigns | `core.rs`, `resign`; `asks.rs` |
+//! | 2 a leader that is no voter serves nothing and resigns | `core.rs`, `resign`; `requests.rs` |
 //! | 3 equal priorities; the witness waits longer instead | `config.rs`, `patience_ticks` |
 //! | 4 nothing is stepped while an installed snapshot is not durable | `core.rs`, `is_installing` |
 //! | 5 readies without writes cost no write but keep their place | `ready.rs`, `riding` |
@@ -25,14 +25,14 @@
 //! Deliberately absent: joint changes of several voters at once (changes go one step at a time), lease reads (they would
 //! trust clocks), and forwarding of proposals (the engine forwards commands with its own messages).
 
-mod asks;
 mod config;
 mod convert;
 mod core;
 mod log;
+mod outputs;
 mod reads;
 mod ready;
-mod said;
+mod requests;
 mod store;
 mod turns;
 mod voters;
@@ -42,7 +42,7 @@ pub use self::config::{
     DEFAULT_SNAPSHOT_ENTRIES, DEFAULT_TAIL_ENTRIES, MAX_TICKS, ReplicaConfig, ReplicaError, Sabotage,
 };
 pub use self::core::Replica;
-pub use self::said::{
+pub use self::outputs::{
     MAX_HELD_MESSAGES, MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES, MAX_UNCOMMITTED_BYTES, MAX_UNPERSISTED,
     MAX_WAITING_READS, Out, PROMOTE_LAG_ENTRIES, Payload, Proposed, Refused,
 };

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::said::{MAX_WAITING_READS, Refused};
+use super::outputs::{MAX_WAITING_READS, Refused};
 
 #[derive(Default)]
 pub(super) struct Reads {

@@ -10,7 +10,7 @@ use raft::{Ready, StateRole};
 
 use super::convert::{change_to_raft, entry_from_raft, hard_from_raft, image_from_raft, voters_from_raft};
 use super::core::Replica;
-use super::said::{MAX_HELD_MESSAGES, Out, Payload};
+use super::outputs::{MAX_HELD_MESSAGES, Out, Payload};
 use super::store::{EntryBody, SnapshotImage, Write};
 use super::voters::{VoterChange, VoterId, Voters};
 use super::wire::RaftMessage;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::convert::{entry_from_raft, entry_to_raft, image_from_raft, image_to_raft};
-use super::said::{MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES};
+use super::outputs::{MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES};
 use super::store::{EntryBody, LogEntry, MAX_POSITION, Position, SnapshotImage};
 use super::voters::{VoterId, VotersFault};
 

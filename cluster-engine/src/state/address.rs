@@ -3,11 +3,11 @@
 //! When the interface fails, the address fails too, and its group goes to a node that is heard there. Nothing of this concerns a
 //! cluster with one network, nor an address that belongs to none.
 
+use super::effects::Effects;
 use super::links::InterfaceState;
 use super::network::Network;
 use super::object::Object;
 use super::objects::{ClusterState, Resource, ResourceState};
-use super::story::Story;
 use crate::call::Cause;
 use crate::{Guid, NodeId, code};
 
@@ -60,7 +60,7 @@ impl ClusterState {
     }
 
     /// Interfaces have failed: what needs them ends where it is.
-    pub(super) fn fail_addresses(&mut self, story: &mut Story) {
+    pub(super) fn fail_addresses(&mut self, effects: &mut Effects) {
         use ResourceState::{Online, OnlineCallIssued, OnlinePending};
         let runs = |resource: &&Resource| matches!(resource.state, Online | OnlineCallIssued | OnlinePending);
         let running: Vec<Guid> = self.resources.values().filter(runs).map(|resource| resource.id).collect();
@@ -69,7 +69,7 @@ impl ClusterState {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.failing = Some(cause);
             }
-            self.issue(id, ResourceState::Terminating, story);
+            self.issue(id, ResourceState::Terminating, effects);
         }
     }
 }

@@ -8,9 +8,9 @@
 //! These are wishes: a group rather runs beside another one than not at all. With ClusterEnforcedAntiAffinity 1 those that keep
 //! groups apart are commands, and a group stays offline on a node where one of its kind runs.
 
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind};
 use super::property::Kind;
-use super::story::Story;
 use crate::{Guid, NodeId, Refusal, code};
 
 /// What an affinity rule can say of its groups: the word of the cmdlets, and the number of `RuleType`.
@@ -170,7 +170,7 @@ impl ClusterState {
     }
 
     /// A group has come to a node: those that a rule keeps on one node with it follow.
-    pub(super) fn mates_follow(&mut self, id: Guid, to: NodeId, kind: MoveKind, story: &mut Story) {
+    pub(super) fn mates_follow(&mut self, id: Guid, to: NodeId, kind: MoveKind, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
         let name = group.config.name.clone();
         let mates: Vec<Guid> = Bonds::of(self, group).mates().collect();
@@ -180,7 +180,7 @@ impl ClusterState {
             };
             if self.cannot_host(other, to).is_none() && self.owner_is_up(mate) && !other.config.locked_from_moving {
                 let why = vec![format!("an affinity rule keeps it on one node with '{name}'")];
-                self.begin_move(mate, to, kind, why, story);
+                self.begin_move(mate, to, kind, why, effects);
             }
         }
     }

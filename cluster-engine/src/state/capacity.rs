@@ -17,9 +17,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::affinity::Bonds;
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind, NodeState};
 use super::placement;
-use super::story::Story;
 use crate::{Guid, Level, Millis, NodeId, Time};
 
 /// PlacementOptions, CONSIDER_OFFLINE_VMS.
@@ -111,7 +111,7 @@ impl ClusterState {
     }
 
     /// A group that wants to start takes the place of others, if it may.
-    pub(super) fn preempt(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn preempt(&mut self, id: Guid, effects: &mut Effects) {
         if !self.counts_memory() {
             return;
         }
@@ -120,7 +120,7 @@ impl ClusterState {
         let runs = self.resources_of(id).any(|r| r.state.is_active());
         if self.is_place_free_again(group) {
             self.later.capacity.preempted.remove(&id);
-            story.group(Level::Information, &name, format!("There is room for group '{name}' again."));
+            effects.group(Level::Information, &name, format!("There is room for group '{name}' again."));
         }
         let Some(group) = self.groups.get(&id) else { return };
         if !is_wanted || runs || !self.may_start(group) {
@@ -133,10 +133,10 @@ impl ClusterState {
                 let text = format!(
                     "Clustered role '{lower}' is taken offline in favour of '{name}', whose priority is higher."
                 );
-                story.group(Level::Warning, &lower, text).with_event(1251, [&name, &lower]).why =
+                effects.group(Level::Warning, &lower, text).with_event(1251, [&name, &lower]).why =
                     vec!["the node has too little memory for both".to_owned()];
             }
-            story.touch(victim);
+            effects.touch(victim);
         }
     }
 
@@ -150,14 +150,14 @@ impl ClusterState {
     }
 
     /// Something has ended, or is counted otherwise: others may have waited for the room, on their node or without one.
-    pub(super) fn use_room(&mut self, story: &mut Story) {
+    pub(super) fn use_room(&mut self, effects: &mut Effects) {
         if !self.config.enforced_anti_affinity && !self.counts_memory() {
             return;
         }
         let rests = |group: &&Group| !self.resources_of(group.id).any(|r| r.state.is_active());
         let resting: Vec<Guid> = self.groups.values().filter(rests).map(|group| group.id).collect();
         for id in resting {
-            story.touch(id);
+            effects.touch(id);
             let Some(group) = self.groups.get(&id) else { continue };
             let is_displaced = self.is_displaced(group);
             if !is_displaced && !self.is_orphan(group) {
@@ -166,11 +166,11 @@ impl ClusterState {
             let decision = placement::choose(self, group);
             match decision.chosen {
                 Some(to) if !is_displaced => {
-                    self.change_owner(id, to, MoveKind::NodeDown, decision.sentences(), story);
+                    self.change_owner(id, to, MoveKind::NodeDown, decision.sentences(), effects);
                 }
                 Some(to) if self.room(group, to) == Room::Enough => {
                     self.later.capacity.preempted.remove(&id);
-                    self.change_owner(id, to, MoveKind::Drain, decision.sentences(), story);
+                    self.change_owner(id, to, MoveKind::Drain, decision.sentences(), effects);
                 }
                 _ => {}
             }
@@ -185,12 +185,12 @@ impl ClusterState {
     // ---- the balancer ----
 
     /// A node came up.
-    pub(super) fn balance_on_join(&mut self, story: &mut Story) {
-        story.made_room |= !self.later.capacity.preempted.is_empty();
+    pub(super) fn balance_on_join(&mut self, effects: &mut Effects) {
+        effects.made_room |= !self.later.capacity.preempted.is_empty();
         if self.config.balancer_mode >= ON_JOIN {
-            self.balance(story);
+            self.balance(effects);
         }
-        self.plan_balance(story.at);
+        self.plan_balance(effects.at);
     }
 
     /// When the balancer is due next, if at all.
@@ -199,7 +199,7 @@ impl ClusterState {
         self.later.capacity.balance_at = is_wanted.then(|| now + EVERY);
     }
 
-    pub(super) fn balance(&mut self, story: &mut Story) {
+    pub(super) fn balance(&mut self, effects: &mut Effects) {
         if !self.counts_memory() {
             return;
         }
@@ -219,7 +219,7 @@ impl ClusterState {
                         self.config.balancer_mode
                     ),
                 ];
-                self.begin_move(id, to, MoveKind::Drain, why, story);
+                self.begin_move(id, to, MoveKind::Drain, why, effects);
             }
         }
     }

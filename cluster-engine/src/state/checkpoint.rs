@@ -4,8 +4,8 @@ use clusreg::{Batch, Value};
 use cluster_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::ClusterState;
-use super::story::Story;
 use crate::{Guid, Refusal, code};
 
 impl ClusterState {
@@ -23,7 +23,7 @@ impl ClusterState {
         resource: Guid,
         key: &str,
         content: &str,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let name = self.resource(resource)?.config.name.clone();
         let known = self.checkpoints(resource);
@@ -38,7 +38,7 @@ impl ClusterState {
             .create_key(format!("{}\\{number}", path(&resource.to_string())))
             .set_value(KEY_VALUE, Value::sz(key))
             .set_value(CONTENT_VALUE, Value::sz(content));
-        self.try_write(&batch, story)?;
+        self.try_write(&batch, effects)?;
         Ok(Answer::Done)
     }
 
@@ -47,7 +47,7 @@ impl ClusterState {
         &mut self,
         resource: Guid,
         key: &str,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let name = self.resource(resource)?.config.name.clone();
         let known = self.checkpoints(resource);
@@ -55,7 +55,7 @@ impl ClusterState {
             let text = format!("Resource '{name}' has no checkpoint of '{key}'.");
             return Err(Refusal::new(code::ERROR_FILE_NOT_FOUND, text).fact("Key", key));
         };
-        self.write(Batch::at("").delete_key(path), story);
+        self.write(Batch::at("").delete_key(path), effects);
         Ok(Answer::Done)
     }
 

@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
 use super::configure::{AVAILABLE_STORAGE, CORE_GROUP};
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind};
-use super::story::Story;
 use crate::{Component, Guid, Level, NodeId, Time};
 
 /// ColdStartSetting CLUS_GROUP_DO_NOT_START.
@@ -51,7 +51,7 @@ impl ColdStart {
 
 impl ClusterState {
     /// A node is about to start that found no member alive when it had applied everything up to `seen`.
-    pub(super) fn cluster_starts(&mut self, first: NodeId, seen: u64, story: &mut Story) -> Answer {
+    pub(super) fn cluster_starts(&mut self, first: NodeId, seen: u64, effects: &mut Effects) -> Answer {
         if self.later.cold.last_start > seen {
             return Answer::Done;
         }
@@ -70,11 +70,11 @@ impl ClusterState {
                 waiting.insert(group.id);
             }
         }
-        let until = (!waiting.is_empty()).then(|| story.at + self.config.group_wait_delay);
+        let until = (!waiting.is_empty()).then(|| effects.at + self.config.group_wait_delay);
         if !kept.is_empty() {
             let names = self.names(&kept);
             let text = format!("The cluster starts without these groups: {names}.");
-            story.tell(Level::Warning, Component::Rcm, None, text).why =
+            effects.tell(Level::Warning, Component::Rcm, None, text).why =
                 vec![match self.config.ignores_persistent_state {
                     true => "IgnorePersistentStateOnStartup is 1".to_owned(),
                     false => "their ColdStartSetting is 1".to_owned(),
@@ -83,7 +83,7 @@ impl ClusterState {
         if !waiting.is_empty() {
             let text = format!("These groups wait for their preferred nodes: {}.", self.names(&waiting));
             let seconds = self.config.group_wait_delay.0 / 1000;
-            story.tell(Level::Information, Component::Rcm, None, text).why =
+            effects.tell(Level::Information, Component::Rcm, None, text).why =
                 vec![format!("the cluster starts, and ClusterGroupWaitDelay is {seconds} s")];
         }
         let (last_start, started) = (self.later.cold.last_start, BTreeSet::new());
@@ -102,7 +102,7 @@ impl ClusterState {
     }
 
     /// A node has started: groups that waited for it go there, as far as nothing of them can run elsewhere.
-    pub(super) fn groups_go_home(&mut self, story: &mut Story) {
+    pub(super) fn groups_go_home(&mut self, effects: &mut Effects) {
         let waiting: Vec<Guid> = self.later.cold.waiting.iter().copied().collect();
         for id in waiting {
             let Some(group) = self.groups.get(&id) else { continue };
@@ -113,17 +113,17 @@ impl ClusterState {
             let owner = group.owner;
             self.later.cold.forget(id);
             if owner == home {
-                story.touch(id);
+                effects.touch(id);
             } else {
                 let why = vec!["the cluster starts, and this is its preferred node".to_owned()];
-                self.change_owner(id, home, MoveKind::Failback, why, story);
+                self.change_owner(id, home, MoveKind::Failback, why, effects);
             }
         }
     }
 
     /// ClusterGroupWaitDelay is over: groups start where they can.
-    pub(super) fn end_cold_start(&mut self, story: &mut Story) {
-        if self.later.cold.until.is_none_or(|until| until > story.at) {
+    pub(super) fn end_cold_start(&mut self, effects: &mut Effects) {
+        if self.later.cold.until.is_none_or(|until| until > effects.at) {
             return;
         }
         self.later.cold.until = None;
@@ -131,20 +131,20 @@ impl ClusterState {
             let Some(group) = self.groups.get(&id) else { continue };
             let name = group.config.name.clone();
             let text = format!("The preferred node of group '{name}' did not come in time; it starts elsewhere.");
-            story.group(Level::Warning, &name, text).why = vec!["ClusterGroupWaitDelay is over".to_owned()];
-            story.touch(id);
+            effects.group(Level::Warning, &name, text).why = vec!["ClusterGroupWaitDelay is over".to_owned()];
+            effects.touch(id);
         }
-        self.place_orphans(story);
+        self.place_orphans(effects);
     }
 
     /// IgnorePersistentStateOnStartup is 0 again: persistent states count.
-    pub(super) fn heed_persistent_state(&mut self, story: &mut Story) {
+    pub(super) fn heed_persistent_state(&mut self, effects: &mut Effects) {
         let groups = &self.groups;
         let is_heeded = |id: &Guid| groups.get(id).is_none_or(|group| group.config.cold_start != DO_NOT_START);
         self.later.cold.kept.retain(|id| {
             let goes_on = is_heeded(id);
             if goes_on {
-                story.touch(*id);
+                effects.touch(*id);
             }
             !goes_on
         });

@@ -44,8 +44,6 @@ pub struct LogBatch {
 /// Objects are named by id. Names given by people are resolved by the API against the state it reads; a name that went
 /// away meanwhile is refused when the command is applied.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-// The fields are named for what they are; their meaning is said with each command.
-#[allow(missing_docs)]
 pub enum Command {
     // ---- groups ----
     /// CreateClusterGroup(Ex). The group starts offline, owned by the proposing node.

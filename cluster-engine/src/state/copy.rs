@@ -7,9 +7,9 @@
 use clusreg::{Batch, Key, Value, ValueType};
 
 use super::command::LogBatch;
+use super::effects::Effects;
 use super::network;
 use super::objects::ClusterState;
-use super::story::Story;
 use crate::replica::{EntryBody, HardState, SnapshotImage, StoreFault, Stored, VoterId, Voters};
 use crate::{Guid, Lineage, NodeId};
 
@@ -68,20 +68,20 @@ impl OwnCluster {
     }
 
     fn change(&self, state: &mut ClusterState) {
-        let mut story = Story::new(state.applied, state.at);
+        let mut effects = Effects::new(state.applied, state.at);
         let _ = state.voters_changed(state.applied, &self.voters());
         // As after force quorum: the others are down, the witness has another store, and votes come back with the nodes.
-        let _ = state.quorum_forced(self.node, 0, self.lineage, &mut story);
+        let _ = state.quorum_forced(self.node, 0, self.lineage, &mut effects);
         // Nobody waits for an answer of the original's any more.
         state.outcomes.clear();
         state.done_below.clear();
         let batch = Batch::at("").set_value("ClusterInstanceID", Value::sz(&self.id.to_string()));
         let batch = network::follow_cluster(batch, &state.hive, state.config.id, self.id);
-        state.write(batch, &mut story);
+        state.write(batch, &mut effects);
         if let Some((from, to)) = &self.moved {
             for batch in moved_paths(state, from, to) {
                 // A path that has become too long for the registry stays as it was.
-                let _ = state.registry(&batch, &mut story);
+                let _ = state.registry(&batch, &mut effects);
             }
         }
     }

@@ -7,8 +7,8 @@ use clusreg::{Batch, Value};
 use serde::{Deserialize, Serialize};
 
 use super::configure::{AVAILABLE_STORAGE, CORE_GROUP};
+use super::effects::Effects;
 use super::objects::{ClusterState, Group};
-use super::story::Story;
 use crate::Guid;
 
 /// Where the root of the hive names the network name of the cluster.
@@ -30,12 +30,12 @@ pub struct CoreSpec {
 impl ClusterState {
     /// Adds the core resources to a new cluster. The types `IP Address` and `Network Name` must be there.
     pub(super) fn form_core(&mut self, group: Guid, core: &CoreSpec) {
-        let mut story = Story::new(self.applied, self.at);
+        let mut effects = Effects::new(self.applied, self.at);
         let [address, name] = core.ids;
         for (id, title, type_name) in
             [(address, "Cluster IP Address", "IP Address"), (name, "Cluster Name", "Network Name")]
         {
-            self.create_resource(id, group, title, type_name, false, &mut story)
+            self.create_resource(id, group, title, type_name, false, &mut effects)
                 .expect("names, ids and types are those of a new cluster");
         }
         let parameters = |id: Guid| format!("Resources\\{id}\\Parameters");
@@ -46,31 +46,31 @@ impl ClusterState {
             .set_value("SubnetMask", Value::sz(&core.subnet_mask))
             .create_key(parameters(name))
             .set_value("Name", Value::sz(&computer_name(&self.config.name)));
-        self.write(batch, &mut story);
-        self.add_dependency(name, address, &mut story).expect("neither depends on anything yet");
-        core.ids.into_iter().for_each(|id| self.set_persistent(id, Some(true), &mut story));
+        self.write(batch, &mut effects);
+        self.add_dependency(name, address, &mut effects).expect("neither depends on anything yet");
+        core.ids.into_iter().for_each(|id| self.set_persistent(id, Some(true), &mut effects));
     }
 
     /// The cluster has a new name. It is used when the resource comes online the next time.
-    pub(super) fn rename_core(&mut self, name: &str, story: &mut Story) {
+    pub(super) fn rename_core(&mut self, name: &str, effects: &mut Effects) {
         let known = self.hive.sz("", NAME_RESOURCE).and_then(|id| id.parse::<Guid>().ok());
         if let Some(id) = known.filter(|id| self.resources.contains_key(id)) {
             let batch = Batch::at("").create_key(format!("Resources\\{id}\\Parameters"));
-            self.write(batch.set_value("Name", Value::sz(&computer_name(name))), story);
+            self.write(batch.set_value("Name", Value::sz(&computer_name(name))), effects);
         }
     }
 
     /// A disk becomes the witness: it leaves `Available Storage` for the core group, if both are on one node.
-    pub(super) fn join_core(&mut self, disk: Guid, story: &mut Story) {
-        self.reshelve(disk, (AVAILABLE_STORAGE, CORE_GROUP), story);
+    pub(super) fn join_core(&mut self, disk: Guid, effects: &mut Effects) {
+        self.reshelve(disk, (AVAILABLE_STORAGE, CORE_GROUP), effects);
     }
 
     /// A disk is the witness no longer, and free again.
-    pub(super) fn leave_core(&mut self, disk: Guid, story: &mut Story) {
-        self.reshelve(disk, (CORE_GROUP, AVAILABLE_STORAGE), story);
+    pub(super) fn leave_core(&mut self, disk: Guid, effects: &mut Effects) {
+        self.reshelve(disk, (CORE_GROUP, AVAILABLE_STORAGE), effects);
     }
 
-    fn reshelve(&mut self, disk: Guid, (from, to): (u32, u32), story: &mut Story) {
+    fn reshelve(&mut self, disk: Guid, (from, to): (u32, u32), effects: &mut Effects) {
         let of_type = |group: &&Group, kind| group.config.group_type == kind;
         let present = self.resources.get(&disk).and_then(|disk| self.groups.get(&disk.group));
         let Some(present) = present.filter(|group| of_type(group, from)) else { return };
@@ -80,7 +80,7 @@ impl ClusterState {
             next.owner = owner;
         }
         // Groups on two nodes, or one that is moving: it stays where it is, which does no harm.
-        let _ = self.change_resource_group(disk, next, story);
+        let _ = self.change_resource_group(disk, next, effects);
     }
 }
 

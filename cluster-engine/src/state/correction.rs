@@ -5,11 +5,11 @@
 //! half over. In the other direction nobody can tell a clock that was set from a cluster that was down for so long: time goes on,
 //! and what was due by then is due. Each object is taken apart to the last field, so that a new one cannot be forgotten.
 
+use super::effects::Effects;
 use super::limits::CLOCKS_DIFFER;
 use super::objects::{ClusterState, Group, Node, Resource};
 use super::quarantine::UNTIL_CLEARED;
 use super::quorum::WitnessHost;
-use super::story::Story;
 use crate::notice::Component;
 use crate::{Level, Millis, Time};
 
@@ -39,10 +39,10 @@ impl ClusterState {
     }
 
     /// Tells people why events have earlier times than those before them.
-    pub(super) fn tell_correction(ahead: Millis, story: &mut Story) {
+    pub(super) fn tell_correction(ahead: Millis, effects: &mut Effects) {
         let text =
             format!("Cluster time was {} s ahead of the clocks of the nodes and is right again.", ahead.0 / 1000);
-        story.tell(Level::Warning, Component::Cs, None, text).why =
+        effects.tell(Level::Warning, Component::Cs, None, text).why =
             vec!["a node whose clock was wrong has led the cluster".to_owned()];
     }
 }

@@ -13,9 +13,9 @@ use clusreg::{Batch, Value};
 
 use super::characteristics::VETO_DRAIN;
 use super::command::{Answer, Failback};
+use super::effects::Effects;
 use super::objects::{ClusterState, DrainAsks, DrainStatus, MoveKind, NodeState, Resource};
 use super::placement;
-use super::story::Story;
 use crate::{Change, Component, Level};
 use crate::{Guid, NodeId};
 use crate::{Refusal, code};
@@ -32,7 +32,7 @@ impl ClusterState {
         id: NodeId,
         drain: bool,
         target: Option<NodeId>,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let node = self.node(id)?;
         let name = node.config.name.clone();
@@ -54,7 +54,7 @@ impl ClusterState {
                 ));
             }
         }
-        self.write(Batch::at(format!("Nodes\\{id}")).set_value("Paused", Value::dword(1)), story);
+        self.write(Batch::at(format!("Nodes\\{id}")).set_value("Paused", Value::dword(1)), effects);
         if let Some(node) = self.nodes.get_mut(&id) {
             node.paused = true;
             node.drained.clear();
@@ -62,18 +62,18 @@ impl ClusterState {
             node.drain = if drain { DrainStatus::InProgress } else { DrainStatus::NotInitiated };
         }
         let text = format!("Node '{name}' is paused.");
-        story.node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(true));
+        effects.node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(true));
         if !drain {
             return Ok(Answer::Done);
         }
-        self.drive_groups_off(id, target, story);
-        self.drain_step(id, story);
+        self.drive_groups_off(id, target, effects);
+        self.drain_step(id, effects);
         let done = self.node(id)?.drain != DrainStatus::InProgress;
         Ok(if done { Answer::Done } else { Answer::Pending })
     }
 
     /// Starts to move every group of a node away. What cannot move stays.
-    pub(super) fn drive_groups_off(&mut self, id: NodeId, target: Option<NodeId>, story: &mut Story) {
+    pub(super) fn drive_groups_off(&mut self, id: NodeId, target: Option<NodeId>, effects: &mut Effects) {
         let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == id).map(|g| g.id).collect();
         groups.sort_by_key(|g| (std::cmp::Reverse(self.groups.get(g).map_or(0, |g| g.config.priority)), *g));
         for group_id in groups {
@@ -83,30 +83,30 @@ impl ClusterState {
                 continue;
             }
             if self.nodes.get(&id).is_some_and(|node| node.leaving) {
-                self.drive_off(group_id, target, story);
+                self.drive_off(group_id, target, effects);
                 continue;
             }
             if group.config.locked_from_moving {
-                self.stays_in_drain(group_id, "LockedFromMoving is 1".to_owned(), story);
+                self.stays_in_drain(group_id, "LockedFromMoving is 1".to_owned(), effects);
                 continue;
             }
             if let Some(locked) = self.locked_of(group_id) {
                 let why = format!("'{}' is locked by its library", locked.config.name);
-                self.stays_in_drain(group_id, why, story);
+                self.stays_in_drain(group_id, why, effects);
                 continue;
             }
             let has_say = |r: &&Resource| r.is_said_to(VETO_DRAIN) && r.state.is_active();
             let waiting: BTreeSet<Guid> = self.resources_of(group_id).filter(has_say).map(|r| r.id).collect();
             if waiting.is_empty() {
-                self.drive_off(group_id, target, story);
+                self.drive_off(group_id, target, effects);
             } else if let Some(group) = self.groups.get_mut(&group_id) {
-                group.drain = Some(DrainAsks { round: story.index, waiting });
+                group.drain = Some(DrainAsks { round: effects.index, waiting });
             }
         }
     }
 
     /// Nothing stands against it: the group moves, if a node can take it.
-    pub(super) fn drive_off(&mut self, group_id: Guid, target: Option<NodeId>, story: &mut Story) {
+    pub(super) fn drive_off(&mut self, group_id: Guid, target: Option<NodeId>, effects: &mut Effects) {
         let Some(group) = self.groups.get(&group_id) else { return };
         let wished = target.filter(|to| self.cannot_host(group, *to).is_none());
         let (from, decision) = (group.owner, placement::choose(self, group));
@@ -117,24 +117,24 @@ impl ClusterState {
         match wished.or(decision.chosen) {
             Some(to) => {
                 self.remember_drained(from, group_id);
-                self.begin_move(group_id, to, MoveKind::Drain, why, story);
+                self.begin_move(group_id, to, MoveKind::Drain, why, effects);
             }
-            None => self.tell_stays(group_id, "no node can take it", why, story),
+            None => self.tell_stays(group_id, "no node can take it", why, effects),
         }
     }
 
-    fn stays_in_drain(&mut self, group: Guid, why: String, story: &mut Story) {
-        self.tell_stays(group, &why, vec![why.clone()], story);
+    fn stays_in_drain(&mut self, group: Guid, why: String, effects: &mut Effects) {
+        self.tell_stays(group, &why, vec![why.clone()], effects);
     }
 
-    fn tell_stays(&self, group: Guid, reason: &str, why: Vec<String>, story: &mut Story) {
+    fn tell_stays(&self, group: Guid, reason: &str, why: Vec<String>, effects: &mut Effects) {
         let Some(name) = self.groups.get(&group).map(|group| &group.config.name) else { return };
         let text = format!("Moving role '{name}' away for the drain failed: {reason}.");
-        story.group(Level::Error, name, text).with_event(1137, [name, reason]).why = why;
+        effects.group(Level::Error, name, text).with_event(1137, [name, reason]).why = why;
     }
 
     /// A resource was asked whether its group may be drained.
-    pub(super) fn drain_answered(&mut self, id: Guid, round: u64, code: u32, story: &mut Story) {
+    pub(super) fn drain_answered(&mut self, id: Guid, round: u64, code: u32, effects: &mut Effects) {
         let Some(resource) = self.resources.get(&id) else { return };
         let (group_id, name) = (resource.group, resource.config.name.clone());
         let Some(group) = self.groups.get_mut(&group_id) else { return };
@@ -145,14 +145,14 @@ impl ClusterState {
         if !matches!(code, NO_OBJECTION | NOT_INTERESTED) {
             let owner = group.owner;
             group.drain = None;
-            self.stays_in_drain(group_id, format!("resource '{name}' vetoes it with {code}"), story);
-            self.drain_step(owner, story);
+            self.stays_in_drain(group_id, format!("resource '{name}' vetoes it with {code}"), effects);
+            self.drain_step(owner, effects);
         }
-        story.touch(group_id);
+        effects.touch(group_id);
     }
 
     /// All resources that had a say have spoken, or are gone: the group moves.
-    pub(super) fn finish_drain_asks(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn finish_drain_asks(&mut self, id: Guid, effects: &mut Effects) {
         let is_left =
             |state: &ClusterState, resource: &Guid| state.resources.get(resource).is_some_and(|r| r.group == id);
         let Some(group) = self.groups.get(&id) else { return };
@@ -165,8 +165,8 @@ impl ClusterState {
             group.drain = None;
         }
         let target = self.nodes.get(&owner).and_then(|node| node.drain_target);
-        self.drive_off(id, target, story);
-        self.drain_step(owner, story);
+        self.drive_off(id, target, effects);
+        self.drain_step(owner, effects);
     }
 
     fn remember_drained(&mut self, node: NodeId, group: Guid) {
@@ -176,7 +176,7 @@ impl ClusterState {
     }
 
     /// A group left the node, or could not: is the drain over?
-    pub(super) fn drain_step(&mut self, id: NodeId, story: &mut Story) {
+    pub(super) fn drain_step(&mut self, id: NodeId, effects: &mut Effects) {
         let Some(node) = self.nodes.get(&id) else { return };
         if node.drain != DrainStatus::InProgress {
             return;
@@ -188,11 +188,11 @@ impl ClusterState {
         }
         let name = node.config.name.clone();
         let status = if left.is_empty() {
-            story.node(Level::Information, Component::Rcm, &name, format!("Node '{name}' is drained."));
+            effects.node(Level::Information, Component::Rcm, &name, format!("Node '{name}' is drained."));
             DrainStatus::Completed
         } else {
             let text = format!("The drain of node '{name}' failed; still there: {}.", left.join(", "));
-            story.node(Level::Error, Component::Rcm, &name, text).with_event(1677, [&name]);
+            effects.node(Level::Error, Component::Rcm, &name, text).with_event(1677, [&name]);
             DrainStatus::Failed
         };
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -201,13 +201,18 @@ impl ClusterState {
     }
 
     /// ResumeClusterNodeEx.
-    pub(super) fn resume_node(&mut self, id: NodeId, failback: Failback, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn resume_node(
+        &mut self,
+        id: NodeId,
+        failback: Failback,
+        effects: &mut Effects,
+    ) -> Result<Answer, Refusal> {
         let node = self.node(id)?;
         let name = node.config.name.clone();
         if !node.paused {
             return Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_PAUSED, format!("Node '{name}' is not paused.")));
         }
-        self.write(Batch::at(format!("Nodes\\{id}")).delete_value("Paused"), story);
+        self.write(Batch::at(format!("Nodes\\{id}")).delete_value("Paused"), effects);
         let mut drained = Vec::new();
         if let Some(node) = self.nodes.get_mut(&id) {
             node.paused = false;
@@ -216,10 +221,10 @@ impl ClusterState {
             drained = std::mem::take(&mut node.drained);
         }
         let text = format!("Node '{name}' is resumed.");
-        story.node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(false));
+        effects.node(Level::Information, Component::Rcm, &name, text).change = Some(Change::Paused(false));
         for group in self.groups.choose_mut(|g| g.owner == id) {
             group.drain = None;
-            story.touch(group.id);
+            effects.touch(group.id);
         }
         match failback {
             Failback::None => {}
@@ -228,17 +233,17 @@ impl ClusterState {
                     let Some(group) = self.groups.get(&group_id) else { continue };
                     if group.owner != id && group.moving.is_none() && self.cannot_host(group, id).is_none() {
                         let why = vec![format!("the drain of '{name}' had driven it off; FailbackGroupsImmediately")];
-                        self.begin_move(group_id, id, MoveKind::Failback, why, story);
+                        self.begin_move(group_id, id, MoveKind::Failback, why, effects);
                     }
                 }
             }
             Failback::Policy => {
                 for group_id in drained {
-                    self.consider_failback(group_id, story);
+                    self.consider_failback(group_id, effects);
                 }
             }
         }
-        self.place_orphans(story);
+        self.place_orphans(effects);
         Ok(Answer::Done)
     }
 }

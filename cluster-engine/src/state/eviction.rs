@@ -6,15 +6,15 @@
 use clusreg::Batch;
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::network;
 use super::objects::{ClusterState, Group, NodeState};
 use super::placement;
-use super::story::Story;
 use crate::{Component, Level, Millis, NodeId, Refusal, code};
 
 impl ClusterState {
     /// EvictClusterNode.
-    pub(super) fn evict_node(&mut self, id: NodeId, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn evict_node(&mut self, id: NodeId, effects: &mut Effects) -> Result<Answer, Refusal> {
         let node = self.node(id)?;
         let name = node.config.name.clone();
         if self.nodes.len() == 1 {
@@ -42,19 +42,19 @@ impl ClusterState {
             ));
         }
         if !is_up {
-            self.forget_node(id, story);
+            self.forget_node(id, effects);
             return Ok(Answer::Done);
         }
         if self.later.evicting.insert(id) {
             let text = format!("Node '{name}' is to be evicted: its service stops first.");
-            story.node(Level::Warning, Component::Node, &name, text);
-            self.node_leaving(id, incarnation, true, story)?;
+            effects.node(Level::Warning, Component::Node, &name, text);
+            self.node_leaving(id, incarnation, true, effects)?;
         }
         Ok(Answer::Pending)
     }
 
     /// Nodes that were to be evicted and have gone since.
-    pub(super) fn finish_evictions(&mut self, story: &mut Story) {
+    pub(super) fn finish_evictions(&mut self, effects: &mut Effects) {
         let is_gone = |id: &NodeId| {
             let node = self.nodes.get(id);
             node.is_none_or(|n| n.state != NodeState::Up && n.fenced) && !self.groups.values().any(|g| g.owner == *id)
@@ -62,34 +62,34 @@ impl ClusterState {
         let gone: Vec<NodeId> = self.later.evicting.iter().copied().filter(is_gone).collect();
         for id in gone {
             if self.nodes.len() > 1 {
-                self.forget_node(id, story);
+                self.forget_node(id, effects);
             }
         }
     }
 
     /// Nothing of the node runs any more.
-    fn forget_node(&mut self, id: NodeId, story: &mut Story) {
+    fn forget_node(&mut self, id: NodeId, effects: &mut Effects) {
         let name = self.node_name(id);
         if self.whole.awaited.remove(&id) {
-            self.take_over_from(id, story);
+            self.take_over_from(id, effects);
         }
         let batch = Batch::at("").delete_tree(format!("Nodes\\{id}"));
-        self.write(network::delete_interfaces(batch, &self.hive, id), story);
+        self.write(network::delete_interfaces(batch, &self.hive, id), effects);
         self.nodes.remove(&id);
         self.outcomes.retain(|(node, _), _| *node != id);
         self.done_below.retain(|(node, _), _| *node != id);
         self.later.forget_node(id);
-        self.later.evicted_at = Some(story.at);
-        self.forget_node_in_lists(id, story);
+        self.later.evicted_at = Some(effects.at);
+        self.forget_node_in_lists(id, effects);
         let text = format!("Node '{name}' was evicted.");
-        story.node(Level::Warning, Component::Node, &name, text).with_event(1011, [&name]);
+        effects.node(Level::Warning, Component::Node, &name, text).with_event(1011, [&name]);
     }
 
     /// AddEvictDelay: after an eviction a newcomer waits for so long. It is 60 s on a real cluster; here it counts when
     /// somebody has set it, so that nobody has to wait who only tries something.
-    pub(super) fn refuse_after_eviction(&self, name: &str, story: &Story) -> Result<(), Refusal> {
+    pub(super) fn refuse_after_eviction(&self, name: &str, effects: &Effects) -> Result<(), Refusal> {
         let (Some(delay), Some(at)) = (self.config.add_evict_delay, self.later.evicted_at) else { return Ok(()) };
-        let left = Millis(delay.0.saturating_sub(story.at.since(at).0));
+        let left = Millis(delay.0.saturating_sub(effects.at.since(at).0));
         if left.0 == 0 {
             return Ok(());
         }

@@ -4,8 +4,8 @@
 //! FailbackWindowStart and FailbackWindowEnd, in whole hours of the cluster's time (UTC here), wrapping past midnight when
 //! the start is greater than the end. A move by hand suspends it until the next node comes up.
 
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind};
-use super::story::Story;
 use crate::Level;
 use crate::{Guid, NodeId};
 use crate::{Millis, Time};
@@ -14,18 +14,18 @@ const HOUR_MS: u64 = 3_600_000;
 
 impl ClusterState {
     /// A node came up: suspensions end, and groups that belong there go.
-    pub(super) fn node_came_up(&mut self, story: &mut Story) {
+    pub(super) fn node_came_up(&mut self, effects: &mut Effects) {
         for group in self.groups.choose_mut(|group| group.failback_suspended) {
             group.failback_suspended = false;
         }
         let groups: Vec<Guid> = self.groups.keys().copied().collect();
         for id in groups {
-            self.consider_failback(id, story);
+            self.consider_failback(id, effects);
         }
     }
 
     /// Moves the group home now, or makes a note of when.
-    pub(super) fn consider_failback(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn consider_failback(&mut self, id: Guid, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
         let is_bound = group.failback_suspended || group.moving.is_some() || group.config.locked_from_moving;
         if !group.config.auto_failback || is_bound {
@@ -39,21 +39,21 @@ impl ClusterState {
         ];
         let due = match group.config.failback_window {
             None => None,
-            Some(window) if is_inside(window, story.at.hour(0)) => {
+            Some(window) if is_inside(window, effects.at.hour(0)) => {
                 why.push(format!("it is between {}:00 and {}:00", window.0, window.1));
                 None
             }
-            Some(window) => Some((window, next_start(window.0, story.at))),
+            Some(window) => Some((window, next_start(window.0, effects.at))),
         };
         match due {
-            None => self.begin_move(id, home, MoveKind::Failback, why, story),
+            None => self.begin_move(id, home, MoveKind::Failback, why, effects),
             Some((window, at)) => {
                 if let Some(group) = self.groups.get_mut(&id) {
                     group.failback_at = Some(at);
                 }
                 why.push(format!("the window is {}:00 to {}:00", window.0, window.1));
                 let text = format!("Group '{name}' will go back to '{home_name}' when its failback window opens.");
-                story.group(Level::Information, &name, text).why = why;
+                effects.group(Level::Information, &name, text).why = why;
             }
         }
     }

@@ -17,8 +17,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Answer, Command};
+use super::effects::Effects;
 use super::objects::{ClusterState, NodeState};
-use super::story::Story;
 use crate::{Component, Level, NodeId, Refusal, code};
 
 /// The number that the real cluster calls ClusterUpgradeVersion.
@@ -157,7 +157,7 @@ impl ClusterState {
 
     /// Update-ClusterFunctionalLevel: the highest level that the programs of all nodes reach. `perform`: otherwise it is only
     /// looked whether that could be done.
-    pub(super) fn update_level(&mut self, perform: bool, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn update_level(&mut self, perform: bool, effects: &mut Effects) -> Result<Answer, Refusal> {
         let present = self.later.programs.level;
         if let Some(down) = self.nodes.values().find(|node| node.state != NodeState::Up) {
             let name = &down.config.name;
@@ -181,7 +181,7 @@ impl ClusterState {
         if perform && reached > present {
             self.later.programs.level = reached;
             let text = format!("The functional level of the cluster was raised from {present} to {reached}.");
-            story.tell(Level::Information, Component::Cs, None, text);
+            effects.tell(Level::Information, Component::Cs, None, text);
         }
         Ok(Answer::Done)
     }

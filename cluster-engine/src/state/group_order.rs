@@ -12,9 +12,9 @@
 //! Dependencies and sets stand in the registry as clusapi writes them: `ProviderGroups` in the key of a group or a set, and
 //! `Groups` in that of a set, lists of ids below `GroupSets`.
 
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, ResourceState};
 use super::property::{self, Kind};
-use super::story::Story;
 use crate::Guid;
 use crate::{Millis, Time};
 
@@ -93,12 +93,12 @@ impl ClusterState {
     }
 
     /// Groups that depend on something may go on when time passes, or when this group changes.
-    pub(super) fn touch_dependents(&self, changed: Option<Guid>, story: &mut Story) {
+    pub(super) fn touch_dependents(&self, changed: Option<Guid>, effects: &mut Effects) {
         let has_sets = self.hive.has_key(SETS);
         let may_wait = |group: &&Group| has_sets || !group.config.providers.is_empty();
         for group in self.groups.values().filter(may_wait) {
             if Some(group.id) != changed && self.has_waiting(group.id) {
-                story.touch(group.id);
+                effects.touch(group.id);
             }
         }
     }

@@ -33,23 +33,23 @@ use clusreg::{Batch, Hive, Key};
 use self::offer::Offer;
 pub use self::report::{Fate, ImportRow, Imported};
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::ClusterState;
-use super::story::Story;
 use crate::notice::Component;
 use crate::{Guid, Level, Refusal};
 
 impl ClusterState {
     /// Carries out an import, or refuses it and changes nothing.
-    pub(super) fn import(&mut self, text: &Batch, exact: bool, story: &mut Story) -> Result<Answer, Refusal> {
-        let told = story.notices.len();
+    pub(super) fn import(&mut self, text: &Batch, exact: bool, effects: &mut Effects) -> Result<Answer, Refusal> {
+        let told = effects.notices.len();
         let mut next = self.clone();
-        match Import::run(&mut next, story, text, exact) {
+        match Import::run(&mut next, effects, text, exact) {
             Ok(imported) => {
                 *self = next;
                 Ok(Answer::Imported(imported))
             }
             Err(refusal) => {
-                story.notices.truncate(told);
+                effects.notices.truncate(told);
                 Err(refusal)
             }
         }
@@ -60,14 +60,14 @@ impl ClusterState {
     /// # Errors
     /// When it would be refused, with the same reason.
     pub fn try_import(&self, text: &Batch, exact: bool) -> Result<Imported, Refusal> {
-        Import::run(&mut self.clone(), &mut Story::new(self.applied, self.at), text, exact)
+        Import::run(&mut self.clone(), &mut Effects::new(self.applied, self.at), text, exact)
     }
 }
 
 /// An import at work on a copy of the state.
 struct Import<'a> {
     state: &'a mut ClusterState,
-    story: &'a mut Story,
+    effects: &'a mut Effects,
     offer: Offer,
     exact: bool,
     /// Groups and resources that are made by it.
@@ -76,10 +76,10 @@ struct Import<'a> {
 }
 
 impl Import<'_> {
-    fn run(state: &mut ClusterState, story: &mut Story, text: &Batch, exact: bool) -> Result<Imported, Refusal> {
+    fn run(state: &mut ClusterState, effects: &mut Effects, text: &Batch, exact: bool) -> Result<Imported, Refusal> {
         let offer = Offer::read(text, state.config.id)?;
         let text = offer.text.clone();
-        let mut import = Import { state, story, offer, exact, new: BTreeSet::new(), imported: Imported::default() };
+        let mut import = Import { state, effects, offer, exact, new: BTreeSet::new(), imported: Imported::default() };
         import.delete_keys()?;
         import.make_types(&text);
         import.make_groups(&text)?;
@@ -88,11 +88,11 @@ impl Import<'_> {
         import.write_keys(&text)?;
         import.make_dependencies(&text)?;
         import.place_groups();
-        let Import { story, imported, .. } = import;
+        let Import { effects, imported, .. } = import;
         let Imported { created, changed, left, .. } = imported;
         if created + changed > 0 {
             let text = format!("The registry was imported: {created} made, {changed} changed, {left} left out.");
-            story.tell(Level::Information, Component::Dm, None, text);
+            effects.tell(Level::Information, Component::Dm, None, text);
         }
         Ok(imported)
     }

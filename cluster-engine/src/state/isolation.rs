@@ -13,8 +13,8 @@
 //! All other groups of the node end and move as ever. Nothing that quorum rests on is ever isolated.
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, NodeState};
-use super::story::Story;
 use crate::{Component, Guid, Level, Millis, NodeId, Refusal, Time};
 
 /// CLUSGROUP_TYPE of a virtual machine.
@@ -55,8 +55,8 @@ impl ClusterState {
     }
 
     /// A member has fallen silent.
-    pub(super) fn isolate(&mut self, id: NodeId, story: &mut Story) {
-        self.later.isolated.insert(id, story.at);
+    pub(super) fn isolate(&mut self, id: NodeId, effects: &mut Effects) {
+        self.later.isolated.insert(id, effects.at);
         let names: Vec<String> = self
             .groups
             .values()
@@ -69,10 +69,10 @@ impl ClusterState {
         }
         let node = self.node_name(id);
         let text = format!("Cluster node '{node}' has entered the isolated state.");
-        story.node(Level::Warning, Component::Rgp, &node, text).with_event(1673, [&node]).why =
+        effects.node(Level::Warning, Component::Rgp, &node, text).with_event(1673, [&node]).why =
             vec!["ResiliencyLevel is 2, and it runs groups that may go on for a while".to_owned()];
         let text = format!("Groups on node '{node}' are unmonitored: {}.", names.join(", "));
-        story.node(Level::Warning, Component::Rcm, &node, text).with_event(1681, [&node, &names.join(", ")]);
+        effects.node(Level::Warning, Component::Rcm, &node, text).with_event(1681, [&node, &names.join(", ")]);
     }
 
     /// Nothing else of the node can be running; the time of what goes on counts from here.
@@ -83,26 +83,26 @@ impl ClusterState {
     }
 
     /// The patience with some groups is over: they start elsewhere.
-    pub(super) fn end_isolation(&mut self, story: &mut Story) {
+    pub(super) fn end_isolation(&mut self, effects: &mut Effects) {
         let is_over = |id: &NodeId| {
             let is_fenced = self.nodes.get(id).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-            let late = |g: &Group| self.stays_until(g).is_some_and(|until| until <= story.at);
+            let late = |g: &Group| self.stays_until(g).is_some_and(|until| until <= effects.at);
             is_fenced && self.groups.values().any(|g| g.owner == *id && late(g))
         };
         let over: Vec<NodeId> = self.later.isolated.keys().copied().filter(is_over).collect();
         for id in over {
-            self.take_over_from(id, story);
+            self.take_over_from(id, effects);
             if !self.groups.values().any(|g| g.owner == id && self.is_unmonitored(g)) {
-                self.leave_isolation(id, story);
+                self.leave_isolation(id, effects);
             }
         }
     }
 
-    pub(super) fn leave_isolation(&mut self, id: NodeId, story: &mut Story) {
+    pub(super) fn leave_isolation(&mut self, id: NodeId, effects: &mut Effects) {
         if self.later.isolated.remove(&id).is_some() {
             let node = self.node_name(id);
             let text = format!("Cluster node '{node}' has left the isolated state.");
-            story.node(Level::Information, Component::Rgp, &node, text).with_event(1680, [&node]);
+            effects.node(Level::Information, Component::Rgp, &node, text).with_event(1680, [&node]);
         }
     }
 
@@ -112,7 +112,7 @@ impl ClusterState {
         id: NodeId,
         incarnation: u64,
         running: &[Guid],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let node = self.node(id)?;
         if node.incarnation != incarnation {
@@ -121,14 +121,14 @@ impl ClusterState {
         let (name, address, was_down) =
             (node.config.name.clone(), node.config.address.clone(), node.state != NodeState::Up);
         if was_down {
-            self.node_starts(id, incarnation, &address, running, story)?;
+            self.node_starts(id, incarnation, &address, running, effects)?;
         } else {
-            self.lose_groups_of(id, running, story);
+            self.lose_groups_of(id, running, effects);
         }
         let stayed = self.groups.values().filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
         let names: Vec<String> = stayed.map(|g| format!("'{}'", g.config.name)).collect();
         let text = format!("Node '{name}' is back, and these groups are monitored again: {}.", names.join(", "));
-        story.node(Level::Information, Component::Rcm, &name, text).with_event(1682, [&name, &names.join(", ")]);
+        effects.node(Level::Information, Component::Rcm, &name, text).with_event(1682, [&name, &names.join(", ")]);
         Ok(Answer::Done)
     }
 }

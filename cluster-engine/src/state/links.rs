@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::network::Network;
 use super::objects::{ClusterState, NodeState};
-use super::story::Story;
 use crate::{Component, Guid, Level, NodeId};
 
 /// Two nodes that do not hear each other on a network, the lower id first.
@@ -125,20 +125,20 @@ impl ClusterState {
     }
 
     /// The nodes hear each other everywhere but on these links.
-    pub(super) fn links_changed(&mut self, lost: &BTreeSet<LostLink>, story: &mut Story) -> Answer {
+    pub(super) fn links_changed(&mut self, lost: &BTreeSet<LostLink>, effects: &mut Effects) -> Answer {
         let before = self.states();
         self.later.lost_links.clone_from(lost);
         let networks = self.config.networks.clone();
         for ((network, before), now) in networks.iter().zip(before).zip(self.states()) {
             let interfaces = network.interfaces.iter().zip(before.1.iter().zip(&now.1));
             for ((node, interface), (_, state)) in interfaces.filter(|(_, (before, now))| before != now) {
-                tell_interface(&interface.name, &self.node_name(*node), &network.name, *state, story);
+                tell_interface(&interface.name, &self.node_name(*node), &network.name, *state, effects);
             }
             if before.0 != now.0 {
-                tell_network(&network.name, now.0, story);
+                tell_network(&network.name, now.0, effects);
             }
         }
-        self.fail_addresses(story);
+        self.fail_addresses(effects);
         Answer::Done
     }
 
@@ -152,7 +152,7 @@ impl ClusterState {
     }
 }
 
-fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceState, story: &mut Story) {
+fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceState, effects: &mut Effects) {
     let (level, what) = match state {
         InterfaceState::Unavailable => (Level::Information, "is not used"),
         InterfaceState::Failed => (Level::Error, "has failed: no other node hears it there"),
@@ -160,7 +160,7 @@ fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceSt
         InterfaceState::Up => (Level::Information, "is up"),
     };
     let text = format!("Interface '{interface}' of node '{node}' on network '{network}' {what}.");
-    let notice = story.node(level, Component::Rgp, node, text);
+    let notice = effects.node(level, Component::Rgp, node, text);
     match state {
         InterfaceState::Failed => {
             notice.with_event(1127, [interface, node, network]);
@@ -172,14 +172,14 @@ fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceSt
     }
 }
 
-fn tell_network(name: &str, state: NetworkState, story: &mut Story) {
+fn tell_network(name: &str, state: NetworkState, effects: &mut Effects) {
     let (level, what) = match state {
         NetworkState::Unavailable => (Level::Information, "is not used"),
         NetworkState::Down => (Level::Error, "is down: no two nodes hear each other there"),
         NetworkState::Partitioned => (Level::Error, "is partitioned: some nodes do not hear each other there"),
         NetworkState::Up => (Level::Information, "is up"),
     };
-    let notice = story.tell(level, Component::Rgp, None, format!("Network '{name}' {what}."));
+    let notice = effects.tell(level, Component::Rgp, None, format!("Network '{name}' {what}."));
     match state {
         NetworkState::Down => {
             notice.with_event(1130, [name]);

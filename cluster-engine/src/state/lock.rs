@@ -14,8 +14,8 @@
 //! and neither a drain nor failback nor a failure takes it elsewhere. Only the loss of its node does.
 
 use super::command::{Answer, Command};
+use super::effects::Effects;
 use super::objects::{ClusterState, Resource};
-use super::story::Story;
 use crate::Level;
 use crate::{Guid, NodeId};
 use crate::{Refusal, code};
@@ -27,7 +27,7 @@ impl ClusterState {
         id: Guid,
         reason: Option<u32>,
         proposer: NodeId,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let resource = self.resource(id)?;
         let owner = self.group(resource.group)?.owner;
@@ -43,7 +43,7 @@ impl ClusterState {
             Some(reason) => format!("Resource '{name}' is locked by its library, reason {reason}."),
             None => format!("Resource '{name}' is not locked any more."),
         };
-        story.resource(Level::Information, &name, text);
+        effects.resource(Level::Information, &name, text);
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.locked = reason;
         }
@@ -51,14 +51,14 @@ impl ClusterState {
     }
 
     /// Refuses what would change the state of a locked resource (event 1071).
-    pub(super) fn refuse_locked(&self, command: &Command, story: &mut Story) -> Result<(), Refusal> {
+    pub(super) fn refuse_locked(&self, command: &Command, effects: &mut Effects) -> Result<(), Refusal> {
         self.refuse_to_move(command)?;
         let Some(locked) = self.locked_against(command) else { return Ok(()) };
         let name = locked.config.name.clone();
         let text = format!("Resource '{name}' is locked by its library; what was asked for is refused.");
         let role = self.groups.get(&locked.group).map(|group| group.config.name.clone()).unwrap_or_default();
         let type_name = locked.config.type_name.clone();
-        story.resource(Level::Warning, &name, text).with_event(1071, [&name, &role, &type_name]);
+        effects.resource(Level::Warning, &name, text).with_event(1071, [&name, &role, &type_name]);
         let text = format!("Resource '{name}' is locked by its library. Wait until it is done, or ignore the lock.");
         Err(Refusal::new(code::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text).fact("Resource", &name))
     }

@@ -9,9 +9,9 @@ use std::collections::BTreeSet;
 use clusreg::{Batch, Value};
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, Move, MoveKind, NodeState, Resource, ResourceState};
 use super::placement::{self, Decision};
-use super::story::Story;
 use crate::Level;
 use crate::Millis;
 use crate::Refusal;
@@ -46,7 +46,7 @@ impl ClusterState {
         id: Guid,
         kind: MoveKind,
         mut why: Vec<String>,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Failover {
         let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
         let Some(group) = self.groups.get_mut(&id) else { return Failover::Refused(Vec::new()) };
@@ -59,7 +59,7 @@ impl ClusterState {
         }
         let threshold = group.config.failover_threshold.unwrap_or_else(|| nodes.saturating_sub(1));
         let period = group.config.failover_period;
-        while group.failovers.front().is_some_and(|first| story.at.since(*first) >= period) {
+        while group.failovers.front().is_some_and(|first| effects.at.since(*first) >= period) {
             group.failovers.pop_front();
         }
         let made = group.failovers.len();
@@ -76,14 +76,14 @@ impl ClusterState {
         why.extend(decision.sentences());
         let Some(to) = decision.chosen else { return Failover::Refused(why) };
         if let Some(group) = self.groups.get_mut(&id) {
-            group.failovers.push_back(story.at);
+            group.failovers.push_back(effects.at);
         }
-        self.begin_move(id, to, kind, why, story);
+        self.begin_move(id, to, kind, why, effects);
         Failover::Moving
     }
 
     /// Starts a move: from now on nothing of the group is wanted on its present owner.
-    pub(super) fn begin_move(&mut self, id: Guid, to: NodeId, kind: MoveKind, why: Vec<String>, story: &mut Story) {
+    pub(super) fn begin_move(&mut self, id: Guid, to: NodeId, kind: MoveKind, why: Vec<String>, effects: &mut Effects) {
         let to_name = self.node_name(to);
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.moving = Some(Move { to, kind });
@@ -95,13 +95,13 @@ impl ClusterState {
             "rcm::RcmGroup::Move: moving group '{name}' to '{to_name}', {}: bringing it offline first.",
             kind.name()
         );
-        story.group(level, &name, text).why = why;
-        story.touch(id);
+        effects.group(level, &name, text).why = why;
+        effects.touch(id);
     }
 
     /// CancelClusterGroupOperation: a move that has not changed the owner is given up, and the group goes back to what its
     /// persistent states say (reference 2.7). An Offline that is under way for it is cancelled, as far as its library can.
-    pub(super) fn cancel_move(&mut self, id: Guid, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn cancel_move(&mut self, id: Guid, effects: &mut Effects) -> Result<Answer, Refusal> {
         let (name, owner) = {
             let group = self.group(id)?;
             (group.config.name.clone(), group.owner)
@@ -111,7 +111,7 @@ impl ClusterState {
         };
         group.moving = None;
         let text = format!("The move of group '{name}' is cancelled; it stays on '{}'.", self.node_name(owner));
-        story.group(Level::Information, &name, text);
+        effects.group(Level::Information, &name, text);
         let goes_offline =
             |r: &Resource| matches!(r.state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending);
         let mut is_cancelling = false;
@@ -119,13 +119,13 @@ impl ClusterState {
             resource.cancelled = resource.generation;
             is_cancelling = true;
         }
-        story.touch(id);
-        self.drain_step(owner, story);
+        effects.touch(id);
+        self.drain_step(owner, effects);
         Ok(if is_cancelling { Answer::Pending } else { Answer::Done })
     }
 
     /// The second step of a move: nothing is active any more, so ownership changes.
-    pub(super) fn finish_move(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn finish_move(&mut self, id: Guid, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
         let Some(Move { to, kind }) = group.moving.clone() else { return };
         if self.resources_of(id).any(|r| r.state.is_active()) {
@@ -142,25 +142,32 @@ impl ClusterState {
                         group.moving = Some(Move { to: other, kind });
                     }
                     let text = format!("'{to_name}' cannot take group '{name}' any more; another node is chosen.");
-                    story.group(Level::Warning, &name, text).why = why;
-                    self.finish_move(id, story);
+                    effects.group(Level::Warning, &name, text).why = why;
+                    self.finish_move(id, effects);
                 }
                 None => {
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = None;
                     }
                     let text = format!("Group '{name}' stays where it is: '{to_name}' cannot take it any more.");
-                    story.group(Level::Warning, &name, text).with_event(1155, [&name]).why = why;
-                    story.touch(id);
+                    effects.group(Level::Warning, &name, text).with_event(1155, [&name]).why = why;
+                    effects.touch(id);
                 }
             }
             return;
         }
-        self.change_owner(id, to, kind, Vec::new(), story);
+        self.change_owner(id, to, kind, Vec::new(), effects);
     }
 
     /// One update changes the owner. Nothing of the group is active.
-    pub(super) fn change_owner(&mut self, id: Guid, to: NodeId, kind: MoveKind, why: Vec<String>, story: &mut Story) {
+    pub(super) fn change_owner(
+        &mut self,
+        id: Guid,
+        to: NodeId,
+        kind: MoveKind,
+        why: Vec<String>,
+        effects: &mut Effects,
+    ) {
         let Some(group) = self.groups.get(&id) else { return };
         assert!(
             self.resources_of(id).all(|r| !r.state.is_active()),
@@ -173,7 +180,7 @@ impl ClusterState {
         group.owner = to;
         group.moving = None;
         group.drain = None;
-        group.start_at = (kind != MoveKind::Manual && start_delay > Millis(0)).then(|| story.at + start_delay);
+        group.start_at = (kind != MoveKind::Manual && start_delay > Millis(0)).then(|| effects.at + start_delay);
         group.failback_suspended = kind == MoveKind::Manual || (kind != MoveKind::Failback && group.failback_suspended);
         group.held |= kind == MoveKind::NodeDown && group.config.priority == 0;
         let name = group.config.name.clone();
@@ -183,34 +190,34 @@ impl ClusterState {
             kind.name(),
             group.failovers.len()
         );
-        let notice = story.group(level, &name, text);
+        let notice = effects.group(level, &name, text);
         (notice.why, notice.change) = (why, Some(Change::Owner { from: from_name, to: to_name }));
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         for resource in resources {
-            self.forget_failures(resource, story);
+            self.forget_failures(resource, effects);
         }
         self.forget_locks(id);
-        self.end_maintenance(id, story);
+        self.end_maintenance(id, effects);
         self.later.cold.forget(id);
         if kind == MoveKind::Manual {
             // The last node that somebody has moved it to.
             let batch = Batch::at(format!("Groups\\{id}")).set_value("DefaultOwner", Value::dword(to.0));
-            self.write(batch, story);
+            self.write(batch, effects);
         }
-        story.touch(id);
-        self.drain_step(from, story);
-        self.mates_follow(id, to, kind, story);
+        effects.touch(id);
+        self.drain_step(from, effects);
+        self.mates_follow(id, to, kind, effects);
     }
 
     /// Nothing of a node's last life can be running: its groups find other owners.
-    pub(super) fn take_over_from(&mut self, node: NodeId, story: &mut Story) {
+    pub(super) fn take_over_from(&mut self, node: NodeId, effects: &mut Effects) {
         let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == node).map(|g| g.id).collect();
         groups.sort_by_key(|g| (std::cmp::Reverse(self.groups.get(g).map_or(0, |g| g.config.priority)), *g));
         for id in groups {
             if self.groups.get(&id).is_some_and(|group| self.is_unmonitored(group)) {
                 continue;
             }
-            self.lose_resources_of(id, story);
+            self.lose_resources_of(id, effects);
             let Some(group) = self.groups.get(&id).filter(|group| !self.waits_for_a_node(group)) else { continue };
             let target = group.moving.as_ref().map(|m| m.to).filter(|to| self.cannot_host(group, *to).is_none());
             let decision = match target {
@@ -222,14 +229,14 @@ impl ClusterState {
                 None => placement::choose(self, group),
             };
             match decision.chosen {
-                Some(to) => self.change_owner(id, to, MoveKind::NodeDown, decision.sentences(), story),
+                Some(to) => self.change_owner(id, to, MoveKind::NodeDown, decision.sentences(), effects),
                 None => {
                     let name = group.config.name.clone();
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = None;
                     }
                     let text = format!("No node can take group '{name}'; it waits for one.");
-                    story.group(Level::Error, &name, text).why = decision.sentences();
+                    effects.group(Level::Error, &name, text).why = decision.sentences();
                 }
             }
         }
@@ -247,25 +254,25 @@ impl ClusterState {
     }
 
     /// A node came up: groups that wait on a node that is gone find it.
-    pub(super) fn place_orphans(&mut self, story: &mut Story) {
+    pub(super) fn place_orphans(&mut self, effects: &mut Effects) {
         let is_gone = |n: &NodeId| self.nodes.get(n).is_none_or(|n| n.state != NodeState::Up && n.fenced);
         let gone: BTreeSet<NodeId> = self.groups.values().map(|g| g.owner).filter(is_gone).collect();
         for node in gone {
-            self.take_over_from(node, story);
+            self.take_over_from(node, effects);
         }
     }
 
     /// All resources of a group are gone with their process.
-    pub(super) fn lose_resources_of(&mut self, group: Guid, story: &mut Story) {
+    pub(super) fn lose_resources_of(&mut self, group: Guid, effects: &mut Effects) {
         let resources: Vec<Guid> = self.resources_of(group).map(|r| r.id).collect();
         for id in resources {
-            self.lost(id, story);
+            self.lost(id, effects);
         }
         assert!(
             self.resources_of(group).all(|r| !r.state.is_active() || r.state == ResourceState::Offline),
             "a lost resource is not active"
         );
-        story.touch(group);
+        effects.touch(group);
     }
 
     /// Display name of a node, or its number.

@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use clusreg::{Batch, Hive, Value};
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::limits;
 use super::object::Object;
 use super::objects::ClusterState;
 use super::property::{self, Kind};
-use super::story::Story;
 use crate::{Component, Guid, Level, NodeId, Refusal, code};
 
 /// What the first network of a cluster is called.
@@ -249,7 +249,7 @@ impl ClusterState {
         &mut self,
         id: NodeId,
         addresses: &[String],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let name = self.node(id)?.config.name.clone();
         let odd = |text: &str, why: &str| {
@@ -280,13 +280,13 @@ impl ClusterState {
                 batch =
                     batch.create_key(&key).set_value("Name", Value::sz(&network)).set_value("Role", Value::dword(role));
                 let text = format!("'{network}' was found: {range}.");
-                story.tell(Level::Information, Component::Node, None, text);
+                effects.tell(Level::Information, Component::Node, None, text);
             }
             batch = batch
                 .create_key(&key)
                 .set_value("Address", Value::sz(&subnet.address()))
                 .set_value("AddressMask", Value::sz(&subnet.mask()));
-            self.write(interface(batch, cluster, id, number, &name, address), story);
+            self.write(interface(batch, cluster, id, number, &name, address), effects);
         }
         Ok(Answer::Done)
     }

@@ -4,10 +4,10 @@ use clusreg::{Batch, Value};
 
 use super::command::Answer;
 use super::config::NodeConfig;
+use super::effects::Effects;
 use super::limits;
 use super::network;
 use super::objects::{ClusterState, DrainStatus, Node, NodeState};
-use super::story::Story;
 use crate::replica::VoterId;
 use crate::{Change, Component, Level};
 use crate::{Guid, NodeId};
@@ -30,7 +30,7 @@ impl ClusterState {
 
     /// A new member, or a known one with an empty store: gets an id, and a new voter id in any case, because a voter id
     /// belongs to one life of a store (docs/witness.md).
-    pub(super) fn add_node(&mut self, name: &str, address: &str, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn add_node(&mut self, name: &str, address: &str, effects: &mut Effects) -> Result<Answer, Refusal> {
         super::configure::check_name("node", name)?;
         let voter = VoterId(self.next_voter);
         let id = match self.find_node(name) {
@@ -43,7 +43,7 @@ impl ClusterState {
             }
             Some(node) => node.id,
             None => {
-                self.refuse_after_eviction(name, story)?;
+                self.refuse_after_eviction(name, effects)?;
                 let Some(free) = (1..).map(NodeId).take(limits::NODES).find(|id| !self.nodes.contains_key(id)) else {
                     return Err(Refusal::new(
                         code::ERROR_CLUSTER_TOO_MANY_NODES,
@@ -63,7 +63,7 @@ impl ClusterState {
             Some(_) => network::create_interface(batch, self.config.id, id, name, address),
             None => batch,
         };
-        self.write(batch, story);
+        self.write(batch, effects);
         self.next_voter += 1;
         let config = NodeConfig::read(&self.hive, id);
         match self.nodes.get_mut(&id) {
@@ -78,7 +78,7 @@ impl ClusterState {
                 self.nodes.insert(id, Node::new(id, config, voter));
             }
         }
-        story.node(Level::Information, Component::Node, name, format!("Node '{name}' joins as node {id}."));
+        effects.node(Level::Information, Component::Node, name, format!("Node '{name}' joins as node {id}."));
         Ok(Answer::Node { node: id, voter })
     }
 
@@ -89,13 +89,13 @@ impl ClusterState {
         incarnation: u64,
         address: &str,
         version: &str,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         self.check_reach(&self.node_name(id), self.later.programs.reach(id))?;
         if !version.is_empty() {
             self.later.programs.versions.insert(id, version.to_owned());
         }
-        self.node_starts(id, incarnation, address, &[], story)
+        self.node_starts(id, incarnation, address, &[], effects)
     }
 
     /// The same, with resources that went on running while the node was isolated.
@@ -105,7 +105,7 @@ impl ClusterState {
         incarnation: u64,
         address: &str,
         running: &[Guid],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let node = self.node(id)?;
         // A life that was told to end does not begin again, should it have fallen out and come back meanwhile.
@@ -117,22 +117,22 @@ impl ClusterState {
             let text = format!(
                 "Node '{name}' is in quarantine and may not join (cluster node start {name} --clear-quarantine)."
             );
-            story.node(Level::Warning, Component::Node, &name, text.clone()).with_event(1675, [&name]);
+            effects.node(Level::Warning, Component::Node, &name, text.clone()).with_event(1675, [&name]);
             return Err(Refusal::new(code::ERROR_CLUSTER_NODE_QUARANTINED, text).fact("Node", &name));
         }
         if node.config.address != address {
-            self.write(Batch::at(format!("Nodes\\{id}")).set_value("Address", Value::sz(address)), story);
+            self.write(Batch::at(format!("Nodes\\{id}")).set_value("Address", Value::sz(address)), effects);
         }
-        self.lose_groups_of(id, running, story);
-        self.leave_isolation(id, story);
-        self.later.cold.last_start = story.index;
+        self.lose_groups_of(id, running, effects);
+        self.leave_isolation(id, effects);
+        self.later.cold.last_start = effects.index;
         self.later.cold.started.insert(id);
         self.later.leaving_until.remove(&id);
         // A failed resource is tried again when its node restarts (reference 2.2, PersistentState).
         let on_this_node = |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
         let resources: Vec<Guid> = self.resources.values().filter(on_this_node).map(|r| r.id).collect();
         for resource in resources {
-            self.forget_failures(resource, story);
+            self.forget_failures(resource, effects);
         }
         let resources = &self.resources;
         let rests =
@@ -140,7 +140,7 @@ impl ClusterState {
         for group in self.groups.choose_mut(|g| g.owner == id && rests(g)) {
             // No automatic start with Priority 0; GroupStartDelay counts from the start of the node.
             group.held |= group.config.priority == 0;
-            group.start_at = (group.config.start_delay.0 > 0).then(|| story.at + group.config.start_delay);
+            group.start_at = (group.config.start_delay.0 > 0).then(|| effects.at + group.config.start_delay);
         }
         let config = NodeConfig::read(&self.hive, id);
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -154,29 +154,29 @@ impl ClusterState {
             }
         }
         let text = format!("Node '{name}' is up (Join Succeeded).");
-        story.node(Level::Information, Component::Node, &name, text).change = Some(Change::Member(true));
-        self.end_forced_quorum(story);
-        self.came_back(id, story);
+        effects.node(Level::Information, Component::Node, &name, text).change = Some(Change::Member(true));
+        self.end_forced_quorum(effects);
+        self.came_back(id, effects);
         if !self.nodes.values().any(|n| n.id != id && n.state == NodeState::Up) && self.later.evicting.remove(&id) {
             let text = format!("Node '{name}' stays: it was to be evicted, and is the only one that is up.");
-            story.node(Level::Warning, Component::Node, &name, text);
+            effects.node(Level::Warning, Component::Node, &name, text);
         }
         if self.later.evicting.contains(&id) {
             // It was to go when it fell; this life goes as well.
-            self.node_leaving(id, incarnation, true, story)?;
+            self.node_leaving(id, incarnation, true, effects)?;
             return Ok(Answer::Done);
         }
-        self.groups_go_home(story);
-        self.place_orphans(story);
-        self.leave_paused_nodes(story);
-        self.node_came_up(story);
-        self.balance_on_join(story);
-        self.finish_evictions(story);
+        self.groups_go_home(effects);
+        self.place_orphans(effects);
+        self.leave_paused_nodes(effects);
+        self.node_came_up(effects);
+        self.balance_on_join(effects);
+        self.finish_evictions(effects);
         Ok(Answer::Done)
     }
 
     /// The leader has not heard of that life of the node for the threshold.
-    pub(super) fn node_down(&mut self, id: NodeId, incarnation: u64, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn node_down(&mut self, id: NodeId, incarnation: u64, effects: &mut Effects) -> Result<Answer, Refusal> {
         let detection = self.config.detection();
         let (delay, threshold, span) =
             (self.config.heartbeat_delay, self.config.heartbeat_threshold, self.config.heartbeat_span);
@@ -187,12 +187,12 @@ impl ClusterState {
         let was_member = node.state == NodeState::Up;
         node.state = NodeState::Down;
         node.fenced = !was_member;
-        node.down_at = story.index;
+        node.down_at = effects.index;
         self.later.leaving_until.remove(&id);
         let name = node.config.name.clone();
         if was_member {
             let text = format!("Cluster node '{name}' was removed from the active failover cluster membership.");
-            let notice = story.node(Level::Critical, Component::Rgp, &name, text).with_event(1135, [&name]);
+            let notice = effects.node(Level::Critical, Component::Rgp, &name, text).with_event(1135, [&name]);
             notice.change = Some(Change::Member(false));
             notice.why = vec![
                 format!(
@@ -204,10 +204,12 @@ impl ClusterState {
             if let Some((interface, network)) = self.wire_of(id) {
                 let text =
                     format!("Cluster network interface '{interface}' of node '{name}' on network '{network}' failed.");
-                story.node(Level::Error, Component::Node, &name, text).with_event(1127, [&interface, &name, &network]);
+                effects
+                    .node(Level::Error, Component::Node, &name, text)
+                    .with_event(1127, [&interface, &name, &network]);
             }
-            self.isolate(id, story);
-            self.count_departure(id, story);
+            self.isolate(id, effects);
+            self.count_departure(id, effects);
             self.witness_left(id, None);
             self.left_while_stopping(id);
         }
@@ -220,7 +222,7 @@ impl ClusterState {
         id: NodeId,
         incarnation: u64,
         down_at: u64,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let is_meant = |n: &&mut Node| {
             n.incarnation == incarnation && n.state == NodeState::Down && !n.fenced && n.down_at == down_at
@@ -229,15 +231,15 @@ impl ClusterState {
         node.fenced = true;
         let name = node.config.name.clone();
         if self.is_awaited(id) {
-            self.tell_awaited(id, story);
+            self.tell_awaited(id, effects);
         } else {
             let text = format!("Node '{name}' is fenced; its groups may move.");
-            story.node(Level::Information, Component::Rgp, &name, text);
+            effects.node(Level::Information, Component::Rgp, &name, text);
         }
-        self.isolation_is_certain(id, story.at);
-        self.take_over_from(id, story);
-        self.drain_step(id, story);
-        self.finish_evictions(story);
+        self.isolation_is_certain(id, effects.at);
+        self.take_over_from(id, effects);
+        self.drain_step(id, effects);
+        self.finish_evictions(effects);
         Ok(Answer::Done)
     }
 
@@ -247,7 +249,7 @@ impl ClusterState {
         id: NodeId,
         incarnation: u64,
         drain: bool,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
         else {
@@ -258,21 +260,21 @@ impl ClusterState {
         }
         node.leaving = true;
         let name = node.config.name.clone();
-        self.later.leaving_until.insert(id, story.at + self.config.shutdown_timeout);
+        self.later.leaving_until.insert(id, effects.at + self.config.shutdown_timeout);
         let text = format!("Service Stopping on '{name}'...");
-        let notice = story.node(Level::Information, Component::Cs, &name, text);
+        let notice = effects.node(Level::Information, Component::Cs, &name, text);
         if drain {
             notice.why = vec!["DrainOnShutdown is 1: its groups move away first".to_owned()];
-            self.drive_groups_off(id, None, story);
+            self.drive_groups_off(id, None, effects);
         }
         for group in self.groups.values().filter(|g| g.owner == id) {
-            story.touch(group.id);
+            effects.touch(group.id);
         }
         Ok(Answer::Done)
     }
 
     /// The service of a node stops now; nothing of it runs.
-    pub(super) fn node_left(&mut self, id: NodeId, incarnation: u64, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn node_left(&mut self, id: NodeId, incarnation: u64, effects: &mut Effects) -> Result<Answer, Refusal> {
         let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state == NodeState::Up)
         else {
             return Ok(Answer::Done);
@@ -284,10 +286,10 @@ impl ClusterState {
         let name = node.config.name.clone();
         self.later.leaving_until.remove(&id);
         let text = format!("Node '{name}' has left the cluster.");
-        story.node(Level::Information, Component::Node, &name, text).change = Some(Change::Member(false));
+        effects.node(Level::Information, Component::Node, &name, text).change = Some(Change::Member(false));
         self.left_while_stopping(id);
-        self.take_over_from(id, story);
-        self.finish_evictions(story);
+        self.take_over_from(id, effects);
+        self.finish_evictions(effects);
         Ok(Answer::Done)
     }
 
@@ -296,7 +298,7 @@ impl ClusterState {
         &mut self,
         id: NodeId,
         incarnation: u64,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let Some(node) = self.nodes.get(&id).filter(|n| n.incarnation == incarnation) else { return Ok(Answer::Done) };
         let name = node.config.name.clone();
@@ -305,15 +307,15 @@ impl ClusterState {
             return Ok(Answer::Done);
         }
         let text = format!("Node '{name}' had lost contact and stopped its resources; they are started again.");
-        story.node(Level::Warning, Component::Rgp, &name, text);
-        self.lose_groups_of(id, &[], story);
+        effects.node(Level::Warning, Component::Rgp, &name, text);
+        self.lose_groups_of(id, &[], effects);
         Ok(Answer::Done)
     }
 
     /// ShutdownTimeoutInMinutes is over for nodes that stop: what has not ended by then is terminated.
-    pub(super) fn end_shutdowns(&mut self, story: &mut Story) {
+    pub(super) fn end_shutdowns(&mut self, effects: &mut Effects) {
         let due: Vec<NodeId> =
-            self.later.leaving_until.iter().filter(|(_, until)| **until <= story.at).map(|(id, _)| *id).collect();
+            self.later.leaving_until.iter().filter(|(_, until)| **until <= effects.at).map(|(id, _)| *id).collect();
         for id in due {
             self.later.leaving_until.remove(&id);
             let is_there = |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
@@ -322,21 +324,21 @@ impl ClusterState {
                 self.resources.values().filter(is_there).filter(lasts).map(|r| (r.id, r.config.name.clone())).collect();
             for (resource, name) in late {
                 let text = format!("Resource '{name}' has not gone offline in time and is terminated.");
-                story.resource(Level::Warning, &name, text).why =
+                effects.resource(Level::Warning, &name, text).why =
                     vec![format!("'{}' stops, and ShutdownTimeoutInMinutes is over", self.node_name(id))];
-                self.issue(resource, super::ResourceState::Terminating, story);
+                self.issue(resource, super::ResourceState::Terminating, effects);
             }
         }
     }
 
     /// What ran on a node has ended, but for these resources.
-    pub(super) fn lose_groups_of(&mut self, node: NodeId, running: &[Guid], story: &mut Story) {
+    pub(super) fn lose_groups_of(&mut self, node: NodeId, running: &[Guid], effects: &mut Effects) {
         let goes_on = |group: &super::Group| running.iter().any(|id| group.resources.contains(id));
         let (some, none): (Vec<_>, Vec<_>) = self.groups.values().filter(|g| g.owner == node).partition(|g| goes_on(g));
         let ended = some.iter().flat_map(|g| &g.resources).copied().filter(|id| !running.contains(id));
         let (ended, groups): (Vec<Guid>, Vec<Guid>) = (ended.collect(), none.iter().map(|g| g.id).collect());
-        ended.into_iter().for_each(|id| self.lost(id, story));
-        groups.into_iter().for_each(|group| self.lose_resources_of(group, story));
+        ended.into_iter().for_each(|id| self.lost(id, effects));
+        groups.into_iter().for_each(|group| self.lose_resources_of(group, effects));
     }
 }
 

@@ -5,10 +5,10 @@ use clusreg::{Batch, Value};
 use super::affinity::Bonds;
 use super::capacity::Room;
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind, NodeState, Resource, ResourceState};
 use super::placement;
 use super::stored::Later;
-use super::story::Story;
 use crate::Level;
 use crate::call::Cause;
 use crate::{Guid, NodeId};
@@ -98,7 +98,7 @@ impl ClusterState {
         &mut self,
         id: Guid,
         node: Option<NodeId>,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let group = self.group(id)?;
         self.refuse_if_busy(group)?;
@@ -110,27 +110,27 @@ impl ClusterState {
                 self.refuse_beside(group)?;
             }
         }
-        self.write(Batch::at(format!("Groups\\{id}")).set_value("PersistentState", Value::dword(1)), story);
+        self.write(Batch::at(format!("Groups\\{id}")).set_value("PersistentState", Value::dword(1)), effects);
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         for resource in &resources {
-            self.set_persistent(*resource, None, story);
-            self.forget_failures(*resource, story);
+            self.set_persistent(*resource, None, effects);
+            self.forget_failures(*resource, effects);
         }
         self.later.cold.forget(id);
         if let Some(group) = self.groups.get_mut(&id) {
             group.held = false;
             group.start_at = None;
         }
-        story.touch(id);
+        effects.touch(id);
         if let Some(to) = target {
-            self.begin_move(id, to, MoveKind::Manual, vec!["asked to be brought online there".to_owned()], story);
+            self.begin_move(id, to, MoveKind::Manual, vec!["asked to be brought online there".to_owned()], effects);
         }
         let done = resources.iter().all(|r| self.resources.get(r).is_some_and(|r| r.state == ResourceState::Online));
         Ok(if done && target.is_none() { Answer::Done } else { Answer::Pending })
     }
 
     /// OfflineClusterGroup.
-    pub(super) fn offline_group(&mut self, id: Guid, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn offline_group(&mut self, id: Guid, effects: &mut Effects) -> Result<Answer, Refusal> {
         let group = self.group(id)?;
         self.refuse_if_busy(group)?;
         if let Some(resource) = self.resources_of(id).map(|r| r.id).find(|r| self.is_quorum_resource(*r)) {
@@ -140,22 +140,27 @@ impl ClusterState {
                 "taken offline with its group",
             )?;
         }
-        self.write(Batch::at(format!("Groups\\{id}")).set_value("PersistentState", Value::dword(0)), story);
+        self.write(Batch::at(format!("Groups\\{id}")).set_value("PersistentState", Value::dword(0)), effects);
         self.later.cold.forget(id);
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         let is_active = self.resources_of(id).any(|r| r.state.is_active());
         for resource in resources {
             if self.resources.get(&resource).is_some_and(|r| r.config.persistent == Some(true)) {
-                self.set_persistent(resource, None, story);
+                self.set_persistent(resource, None, effects);
             }
-            self.forget_failures(resource, story);
+            self.forget_failures(resource, effects);
         }
-        story.touch(id);
+        effects.touch(id);
         Ok(if is_active { Answer::Pending } else { Answer::Done })
     }
 
     /// MoveClusterGroup.
-    pub(super) fn move_group(&mut self, id: Guid, to: Option<NodeId>, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn move_group(
+        &mut self,
+        id: Guid,
+        to: Option<NodeId>,
+        effects: &mut Effects,
+    ) -> Result<Answer, Refusal> {
         let group = self.group(id)?;
         self.refuse_if_busy(group)?;
         if to == Some(group.owner) {
@@ -193,15 +198,15 @@ impl ClusterState {
             }
         };
         if waits {
-            self.change_owner(id, to, MoveKind::Manual, why, story);
+            self.change_owner(id, to, MoveKind::Manual, why, effects);
         } else {
-            self.begin_move(id, to, MoveKind::Manual, why, story);
+            self.begin_move(id, to, MoveKind::Manual, why, effects);
         }
         Ok(Answer::Pending)
     }
 
     /// OnlineClusterResource: its providers as well.
-    pub(super) fn online_resource(&mut self, id: Guid, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn online_resource(&mut self, id: Guid, effects: &mut Effects) -> Result<Answer, Refusal> {
         let resource = self.resource(id)?;
         let group = self.group(resource.group)?;
         self.refuse_if_busy(group)?;
@@ -239,8 +244,8 @@ impl ClusterState {
         while let Some(current) = wanted.get(next).copied() {
             next += 1;
             let group_wants = self.groups.get(&group_id).is_some_and(|g| g.config.persistent);
-            self.set_persistent(current, if group_wants { None } else { Some(true) }, story);
-            self.forget_failures(current, story);
+            self.set_persistent(current, if group_wants { None } else { Some(true) }, effects);
+            self.forget_failures(current, effects);
             let Some(resource) = self.resources.get(&current) else { continue };
             for set in resource.config.dependencies.sets() {
                 let has_one = set
@@ -252,12 +257,12 @@ impl ClusterState {
                 }
             }
         }
-        story.touch(group_id);
+        effects.touch(group_id);
         Ok(Answer::Pending)
     }
 
     /// OfflineClusterResource.
-    pub(super) fn offline_resource(&mut self, id: Guid, force: bool, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn offline_resource(&mut self, id: Guid, force: bool, effects: &mut Effects) -> Result<Answer, Refusal> {
         let resource = self.resource(id)?;
         self.refuse_if_busy(self.group(resource.group)?)?;
         let (name, state, group) = (resource.config.name.clone(), resource.state, resource.group);
@@ -271,19 +276,19 @@ impl ClusterState {
             )
             .fact("State", state.word()));
         }
-        self.set_persistent(id, Some(false), story);
+        self.set_persistent(id, Some(false), effects);
         if state == ResourceState::Failed {
-            self.forget_failures(id, story);
+            self.forget_failures(id, effects);
         }
         if force && state.is_active() && state != ResourceState::Terminating {
-            self.issue(id, ResourceState::Terminating, story);
+            self.issue(id, ResourceState::Terminating, effects);
         }
-        story.touch(group);
+        effects.touch(group);
         Ok(if state.is_active() { Answer::Pending } else { Answer::Done })
     }
 
     /// FailClusterResource: the resource is terminated, and then policy takes its course.
-    pub(super) fn fail_resource(&mut self, id: Guid, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn fail_resource(&mut self, id: Guid, effects: &mut Effects) -> Result<Answer, Refusal> {
         let resource = self.resource(id)?;
         self.refuse_if_busy(self.group(resource.group)?)?;
         if resource.state != ResourceState::Online {
@@ -300,7 +305,7 @@ impl ClusterState {
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.failing = Some(Cause::Simulated);
         }
-        self.issue(id, ResourceState::Terminating, story);
+        self.issue(id, ResourceState::Terminating, effects);
         Ok(Answer::Pending)
     }
 
@@ -326,7 +331,7 @@ impl ClusterState {
     }
 
     /// Writes or deletes PersistentState of a resource (reference 2.2).
-    pub(super) fn set_persistent(&mut self, id: Guid, wanted: Option<bool>, story: &mut Story) {
+    pub(super) fn set_persistent(&mut self, id: Guid, wanted: Option<bool>, effects: &mut Effects) {
         if self.resources.get(&id).is_none_or(|r| r.config.persistent == wanted) {
             return;
         }
@@ -335,45 +340,45 @@ impl ClusterState {
             Some(wanted) => batch.set_value("PersistentState", Value::dword(u32::from(wanted))),
             None => batch.delete_value("PersistentState"),
         };
-        self.write(batch, story);
+        self.write(batch, effects);
     }
 
     /// A retry that is due, a delay that is over: cluster time has come to here.
-    pub(super) fn time_passed(&mut self, story: &mut Story) {
-        let at = story.at;
+    pub(super) fn time_passed(&mut self, effects: &mut Effects) {
+        let at = effects.at;
         let due = |t: Option<crate::Time>| t.is_some_and(|t| t <= at);
         for resource in self.resources.values().filter(|r| due(r.restart_at)) {
-            story.touch(resource.group);
+            effects.touch(resource.group);
         }
         let retries: Vec<Guid> = self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id).collect();
         for id in retries {
-            self.retry_failed(id, story);
+            self.retry_failed(id, effects);
         }
-        self.end_quarantines(story);
-        self.end_waiting(story);
-        self.end_cold_start(story);
-        self.end_isolation(story);
+        self.end_quarantines(effects);
+        self.end_waiting(effects);
+        self.end_cold_start(effects);
+        self.end_isolation(effects);
         self.forget_former(at);
-        self.end_shutdowns(story);
+        self.end_shutdowns(effects);
         if due(self.later.capacity.balance_at) {
-            self.balance(story);
+            self.balance(effects);
             self.plan_balance(at);
         }
-        self.touch_dependents(None, story);
+        self.touch_dependents(None, effects);
         let groups: Vec<Guid> = self.groups.keys().copied().collect();
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             if due(group.start_at) {
                 group.start_at = None;
                 let name = group.config.name.clone();
-                story.touch(id);
-                story.group(Level::Information, &name, format!("GroupStartDelay of '{name}' is over."));
+                effects.touch(id);
+                effects.group(Level::Information, &name, format!("GroupStartDelay of '{name}' is over."));
             }
             if due(self.groups.get(&id).and_then(|g| g.failback_at)) {
                 if let Some(group) = self.groups.get_mut(&id) {
                     group.failback_at = None;
                 }
-                self.consider_failback(id, story);
+                self.consider_failback(id, effects);
             }
         }
     }

@@ -7,7 +7,7 @@ use super::property::Kind;
 
 /// What a property is good for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum Support {
     /// It has its effect, or tells the truth; shown by this file.
     Works(&'static str),
     /// It is checked, kept and returned; why nothing follows from it.
@@ -22,7 +22,7 @@ pub struct Parity {
     /// Its name, as in the table of properties.
     pub name: &'static str,
     /// What it is good for.
-    pub standing: Standing,
+    pub participation: Support,
 }
 
 /// Reasons that several properties share.
@@ -250,9 +250,9 @@ pub const TABLE: &[Parity] = &[
 ];
 
 const fn works(object: Kind, name: &'static str, proof: &'static str) -> Parity {
-    Parity { object, name, standing: Standing::Works(proof) }
+    Parity { object, name, participation: Support::Works(proof) }
 }
 
 const fn kept(object: Kind, name: &'static str, why: &'static str) -> Parity {
-    Parity { object, name, standing: Standing::Kept(why) }
+    Parity { object, name, participation: Support::Kept(why) }
 }

@@ -4,8 +4,8 @@
 //! most a quarter of the nodes: a cluster of three never quarantines anybody.
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::ClusterState;
-use super::story::Story;
 use crate::NodeId;
 use crate::Refusal;
 use crate::{Component, Level};
@@ -20,8 +20,8 @@ pub(super) const UNTIL_CLEARED: Time = Time(u64::MAX);
 
 impl ClusterState {
     /// A node fell silent while it was a member: counts it, and decides.
-    pub(super) fn count_departure(&mut self, id: NodeId, story: &mut Story) {
-        let at = story.at;
+    pub(super) fn count_departure(&mut self, id: NodeId, effects: &mut Effects) {
+        let at = effects.at;
         let threshold = usize::try_from(self.config.quarantine_threshold).unwrap_or(usize::MAX);
         let duration = self.config.quarantine_duration;
         let in_quarantine = self.nodes.values().filter(|n| n.quarantined_until.is_some()).count();
@@ -44,7 +44,7 @@ impl ClusterState {
         let span = span(duration);
         let text =
             format!("Node '{name}' is in quarantine {span}: it left the membership {threshold} times within an hour.");
-        let notice = story
+        let notice = effects
             .node(Level::Critical, Component::Node, &name, text)
             .with_event(1672, [&name, &threshold.to_string(), &span]);
         notice.why = vec![
@@ -66,12 +66,12 @@ impl ClusterState {
     }
 
     /// Start-ClusterNode -ClearQuarantine.
-    pub(super) fn clear_quarantine(&mut self, id: NodeId, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn clear_quarantine(&mut self, id: NodeId, effects: &mut Effects) -> Result<Answer, Refusal> {
         let name = self.node(id)?.config.name.clone();
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(Answer::Done) };
         node.departures.clear();
         if node.quarantined_until.take().is_some() {
-            story.node(
+            effects.node(
                 Level::Information,
                 Component::Node,
                 &name,
@@ -82,13 +82,18 @@ impl ClusterState {
     }
 
     /// Quarantines whose time is over.
-    pub(super) fn end_quarantines(&mut self, story: &mut Story) {
-        let at = story.at;
+    pub(super) fn end_quarantines(&mut self, effects: &mut Effects) {
+        let at = effects.at;
         for node in self.nodes.choose_mut(|n| n.quarantined_until.is_some_and(|t| t <= at)) {
             node.quarantined_until = None;
             node.departures.clear();
             let name = node.config.name.clone();
-            story.node(Level::Information, Component::Node, &name, format!("The quarantine of node '{name}' is over."));
+            effects.node(
+                Level::Information,
+                Component::Node,
+                &name,
+                format!("The quarantine of node '{name}' is over."),
+            );
         }
     }
 }

@@ -13,9 +13,9 @@ use clusreg::{Batch, Value};
 use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::limits;
 use super::objects::{ClusterState, NodeState, ResourceState};
-use super::story::Story;
 use crate::Time;
 use crate::quorum::{Model, NodeVote, Votes, Witness, WitnessVote};
 use crate::replica::{VoterId, Voters};
@@ -158,7 +158,7 @@ impl ClusterState {
     pub fn voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
         self.applied = self.applied.max(index);
         let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
-        let mut story = Story::new(index, self.at);
+        let mut effects = Effects::new(index, self.at);
         for (voter, has) in before
             .voters
             .difference(&voters.voters)
@@ -168,22 +168,22 @@ impl ClusterState {
             let (name, total) = (self.voter_name(voter), voters.voters.len());
             let what = if has { "has a vote now" } else { "has no vote now" };
             let text = format!("{name} {what}; votes in force: {total}, needed: {}.", total / 2 + 1);
-            story.tell(Level::Information, Component::Quorum, None, text);
+            effects.tell(Level::Information, Component::Quorum, None, text);
         }
-        self.follow_leaving_witness(&mut story);
-        self.later.recent.keep(&story.notices);
-        story.notices
+        self.follow_leaving_witness(&mut effects);
+        self.later.recent.keep(&effects.notices);
+        effects.notices
     }
 
     /// A witness that is leaving is gone when it has no vote any more; then the next one begins.
-    fn follow_leaving_witness(&mut self, story: &mut Story) {
+    fn follow_leaving_witness(&mut self, effects: &mut Effects) {
         let voters = &self.quorum.voters.voters;
         if let Some(gone) = self.quorum.witness.take_if(|w| w.is_leaving && !voters.contains(&w.voter)) {
             if let Some((resource, kind)) = self.quorum.successor.take() {
                 self.begin_witness(resource, kind);
             }
             if gone.kind == Witness::Disk {
-                self.leave_core(gone.resource, story);
+                self.leave_core(gone.resource, effects);
             }
         }
     }
@@ -196,11 +196,11 @@ impl ClusterState {
     }
 
     /// The present witness is to go, and `successor` comes after it.
-    fn replace_witness(&mut self, successor: Option<(Guid, Witness)>, story: &mut Story) {
+    fn replace_witness(&mut self, successor: Option<(Guid, Witness)>, effects: &mut Effects) {
         self.quorum.successor = successor;
         if let Some(witness) = &mut self.quorum.witness {
             witness.is_leaving = true;
-            self.follow_leaving_witness(story);
+            self.follow_leaving_witness(effects);
         } else if let Some((resource, kind)) = self.quorum.successor.take() {
             self.begin_witness(resource, kind);
         }
@@ -213,7 +213,7 @@ impl ClusterState {
         kind: Witness,
         size: u32,
         path: &str,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         if path.chars().count() > limits::NAME_CHARS {
             let text = format!("The path of the quorum log can have {} characters at most.", limits::NAME_CHARS);
@@ -224,13 +224,18 @@ impl ClusterState {
                 return Ok(Answer::Done);
             }
             self.quorum.model = Model::NodeMajority;
-            self.replace_witness(None, story);
-            self.write_quorum("", 0, "", story);
-            story.tell(Level::Information, Component::Quorum, None, "Quorum is node majority now, without a witness.");
+            self.replace_witness(None, effects);
+            self.write_quorum("", 0, "", effects);
+            effects.tell(
+                Level::Information,
+                Component::Quorum,
+                None,
+                "Quorum is node majority now, without a witness.",
+            );
             return Ok(Answer::Done);
         };
         let model = match Model::of_size(size, kind) {
-            Some(Model::NodeMajority) => return self.set_quorum(None, kind, size, path, story),
+            Some(Model::NodeMajority) => return self.set_quorum(None, kind, size, path, effects),
             Some(model) => model,
             None if size == crate::quorum::LEGACY_SIZE => {
                 let text = "Only a disk can be the quorum alone; take node and file share majority (size 1024).";
@@ -247,19 +252,19 @@ impl ClusterState {
             return Err(Refusal::new(code::ERROR_CLUSTER_INVALID_NODE_WEIGHT, fault.to_string()));
         }
         if kind == Witness::Disk {
-            self.join_core(id, story);
+            self.join_core(id, effects);
         }
         match &mut self.quorum.witness {
             Some(witness) if witness.resource == id && witness.kind == kind => {
                 witness.is_leaving = false;
                 self.quorum.successor = None;
             }
-            Some(_) | None => self.replace_witness(Some((id, kind)), story),
+            Some(_) | None => self.replace_witness(Some((id, kind)), effects),
         }
         self.quorum.model = model;
-        self.write_quorum(&id.to_string(), size, path, story);
+        self.write_quorum(&id.to_string(), size, path, effects);
         let text = format!("Quorum is {model} now, with '{name}' as the witness.");
-        story.tell(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text);
+        effects.tell(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text);
         Ok(Answer::Done)
     }
 
@@ -294,14 +299,14 @@ impl ClusterState {
         Ok(name)
     }
 
-    fn write_quorum(&mut self, resource: &str, size: u32, path: &str, story: &mut Story) {
+    fn write_quorum(&mut self, resource: &str, size: u32, path: &str, effects: &mut Effects) {
         let path = if path.is_empty() && !resource.is_empty() { "MSCS" } else { path };
         let batch = Batch::at("")
             .create_key("Quorum")
             .set_value("Resource", Value::sz(resource))
             .set_value("Path", Value::sz(path))
             .set_value("MaxQuorumLogSize", Value::dword(size));
-        self.write(batch, story);
+        self.write(batch, effects);
     }
 
     /// Refuses what may not be done to the quorum resource (reference 7.4).
@@ -344,21 +349,21 @@ impl ClusterState {
         incarnation: u64,
         voter: VoterId,
         epoch: u64,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let is_life = self.nodes.get(&node).is_some_and(|n| n.incarnation == incarnation);
         let name = self.node_name(node);
-        let at = story.at;
+        let at = effects.at;
         let Some(witness) = self.quorum.witness.as_mut().filter(|w| w.voter == voter) else { return Ok(Answer::Done) };
         if !is_life || witness.host.is_some_and(|h| h.epoch >= epoch) {
             return Ok(Answer::Done);
         }
         witness.host = Some(WitnessHost { node, epoch, since: at });
         let text = format!("The {} votes on node '{name}', epoch {epoch}.", witness.kind);
-        let notice = story.node(Level::Information, Component::Quorum, &name, text);
+        let notice = effects.node(Level::Information, Component::Quorum, &name, text);
         notice.step = Some(ArbitrationStep::Hosted);
         // Groups that waited for a node may go there: the quorum resource first of all.
-        self.place_orphans(story);
+        self.place_orphans(effects);
         Ok(Answer::Done)
     }
 
@@ -371,16 +376,16 @@ impl ClusterState {
     }
 
     /// The store of this voter is gone: another id, so that nobody counts on what it voted (docs/witness.md).
-    pub(super) fn renew_witness(&mut self, voter: VoterId, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn renew_witness(&mut self, voter: VoterId, effects: &mut Effects) -> Result<Answer, Refusal> {
         let next = VoterId(self.next_voter);
         let Some(witness) = self.quorum.witness.as_mut().filter(|w| w.voter == voter) else { return Ok(Answer::Done) };
         witness.voter = next;
         witness.host = None;
         self.next_voter += 1;
         let kind = witness.kind;
-        self.follow_leaving_witness(story);
+        self.follow_leaving_witness(effects);
         let text = format!("The store of the {} is gone; it starts anew as {next}.", kind);
-        story.tell(Level::Warning, Component::Quorum, None, text).step = Some(ArbitrationStep::Refused);
+        effects.tell(Level::Warning, Component::Quorum, None, text).step = Some(ArbitrationStep::Refused);
         Ok(Answer::Done)
     }
 
@@ -391,7 +396,7 @@ impl ClusterState {
         node: NodeId,
         incarnation: u64,
         lineage: Lineage,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         if self.quorum.lineage >= lineage {
             return Ok(Answer::Done);
@@ -402,12 +407,12 @@ impl ClusterState {
             witness.voter = VoterId(self.next_voter);
             witness.host = None;
             self.next_voter += 1;
-            self.follow_leaving_witness(story);
+            self.follow_leaving_witness(effects);
         }
         let name = self.node_name(node);
         let text = format!("Quorum was forced on node '{name}': its database is authoritative (FixQuorum 1).");
         let others: Vec<NodeId> = self.nodes.keys().copied().filter(|n| *n != node).collect();
-        let notice = story.node(Level::Critical, Component::Quorum, &name, text);
+        let notice = effects.node(Level::Critical, Component::Quorum, &name, text);
         notice.why = vec![
             "quorum settings are ignored until the normal vote count is there again".to_owned(),
             "other nodes rejoin with an empty store".to_owned(),
@@ -417,7 +422,7 @@ impl ClusterState {
             if other.state == NodeState::Up {
                 other.state = NodeState::Down;
                 other.fenced = false;
-                other.down_at = story.index;
+                other.down_at = effects.index;
             }
         }
         let _ = incarnation;
@@ -425,7 +430,7 @@ impl ClusterState {
     }
 
     /// Ends the forced state when the normal vote count is there again. Called whenever a node came up.
-    pub(super) fn end_forced_quorum(&mut self, story: &mut Story) {
+    pub(super) fn end_forced_quorum(&mut self, effects: &mut Effects) {
         let Some(node) = self.quorum.forced_by else { return };
         let mut votes = self.votes();
         for vote in votes.nodes.values_mut() {
@@ -443,7 +448,7 @@ impl ClusterState {
             let name = self.node_name(node);
             let text =
                 format!("{present} of {total} votes are there: the cluster leaves the forced state (FixQuorum 0).");
-            story.node(Level::Information, Component::Quorum, &name, text);
+            effects.node(Level::Information, Component::Quorum, &name, text);
         }
     }
 }

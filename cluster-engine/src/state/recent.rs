@@ -73,24 +73,24 @@ impl Recent {
 mod tests {
     use super::*;
     use crate::Time;
-    use crate::state::story::Story;
+    use crate::state::effects::Effects;
 
     #[test]
     fn the_latest_are_kept_and_no_more() {
         let mut recent = Recent::default();
         let last = NOTICES as u64 + 5;
         for index in 1..=last {
-            let mut story = Story::new(index, Time(index));
-            story.group(Level::Information, "Web", format!("number {index}"));
-            story.group(Level::Debug, "Web", "nobody asks for this later");
-            recent.keep(&story.notices);
+            let mut effects = Effects::new(index, Time(index));
+            effects.group(Level::Information, "Web", format!("number {index}"));
+            effects.group(Level::Debug, "Web", "nobody asks for this later");
+            recent.keep(&effects.notices);
         }
         let places: Vec<u64> = recent.notices().filter_map(|notice| Some(notice.place?.index)).collect();
         assert_eq!(places, (6..=last).collect::<Vec<_>>());
         assert_eq!(recent.last(), Some(LogPlace { index: last, number: 0 }));
-        let mut story = Story::new(last + 1, Time(1));
-        story.group(Level::Error, "Web", "x".repeat(LONGEST));
-        recent.keep(&story.notices);
+        let mut effects = Effects::new(last + 1, Time(1));
+        effects.group(Level::Error, "Web", "x".repeat(LONGEST));
+        recent.keep(&effects.notices);
         assert_eq!(recent.last().map(|place| place.index), Some(last), "one that is too long is left out");
     }
 }

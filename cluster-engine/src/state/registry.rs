@@ -13,8 +13,8 @@ use clusreg::{Batch, Change, ChangeKind, FileTime, Hive, limits};
 
 use super::command::Answer;
 use super::configure::check_name;
+use super::effects::Effects;
 use super::objects::ClusterState;
-use super::story::Story;
 use crate::{Guid, Refusal, code};
 
 /// Bytes of the registry that are kept for what the engine writes by itself.
@@ -22,30 +22,30 @@ const RESERVE_BYTES: usize = 2 << 20;
 
 impl ClusterState {
     /// A batch from outside.
-    pub(super) fn registry(&mut self, batch: &Batch, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn registry(&mut self, batch: &Batch, effects: &mut Effects) -> Result<Answer, Refusal> {
         let before = self.hive.clone();
-        let changes = self.apply_batch(batch, story)?;
+        let changes = self.apply_batch(batch, effects)?;
         if let Err(refusal) = self.check_objects(&before, &changes) {
             self.hive = before;
             return Err(refusal);
         }
         if self.reload(&changes) {
-            self.groups.keys().for_each(|group| story.touch(*group));
+            self.groups.keys().for_each(|group| effects.touch(*group));
         }
         Ok(Answer::Done)
     }
 
     /// A batch of our own making with texts of a client in it.
-    pub(super) fn try_write(&mut self, batch: &Batch, story: &Story) -> Result<(), Refusal> {
-        let changes = self.apply_batch(batch, story)?;
+    pub(super) fn try_write(&mut self, batch: &Batch, effects: &Effects) -> Result<(), Refusal> {
+        let changes = self.apply_batch(batch, effects)?;
         self.reload(&changes);
         Ok(())
     }
 
     /// Changes the hive alone, or nothing.
-    fn apply_batch(&mut self, batch: &Batch, story: &Story) -> Result<Vec<Change>, Refusal> {
+    fn apply_batch(&mut self, batch: &Batch, effects: &Effects) -> Result<Vec<Change>, Refusal> {
         let before = self.hive.clone();
-        let changes = self.hive.apply(batch, FileTime::from_unix_ms(story.at.0)).map_err(|e| {
+        let changes = self.hive.apply(batch, FileTime::from_unix_ms(effects.at.0)).map_err(|e| {
             let refusal = Refusal::new(e.error.win32(), e.error.to_string());
             e.index.iter().fold(refusal, |refusal, index| refusal.fact("FailedCommand", index))
         })?;

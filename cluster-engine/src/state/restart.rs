@@ -5,11 +5,11 @@
 //! or leave it failed. What was left failed gets one more attempt after RetryPeriodOnFailure.
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::limits;
 use super::moves::Failover;
 use super::named_event;
 use super::objects::{ClusterState, MoveKind, NodeState, ResourceState};
-use super::story::Story;
 use crate::Level;
 use crate::call::Cause;
 use crate::{Guid, NodeId, Refusal};
@@ -24,23 +24,23 @@ const LOG_INSIDE: u32 = 1;
 
 impl ClusterState {
     /// A resource failed and is terminated. Decides what is next.
-    pub(super) fn failed(&mut self, id: Guid, cause: Cause, story: &mut Story) {
+    pub(super) fn failed(&mut self, id: Guid, cause: Cause, effects: &mut Effects) {
         let Some(resource) = self.resources.get(&id) else { return };
         let Some(group) = self.groups.get(&resource.group) else { return };
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
         let wanted = self.is_wanted(resource) && self.may_run(group);
         let lacks = self.lacks_network(resource, group.owner);
         let can_start = lacks.is_none() && self.can_start_on_owner(group);
-        let (group_id, at) = (group.id, story.at);
+        let (group_id, at) = (group.id, effects.at);
         let type_name = &resource.config.type_name;
         let text = format!(
             "Cluster resource '{name}' of type '{type_name}' in clustered role '{group_name}' failed: {cause}."
         );
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
         let parameters = [name.as_str(), &group_name, type_name, &cause.to_string(), &code];
-        story.resource(Level::Error, &name, text).with_event(1069, parameters);
+        effects.resource(Level::Error, &name, text).with_event(1069, parameters);
         if let Some((event, text, facts)) = named_event::find(&cause, &name) {
-            let notice = story.resource(Level::Error, &name, text);
+            let notice = effects.resource(Level::Error, &name, text);
             (notice.event, notice.parameters) = (Some(event), facts);
         }
 
@@ -60,12 +60,12 @@ impl ClusterState {
         let threshold = usize::try_from(config.restart_threshold).unwrap_or(usize::MAX);
         let (action, delay) = (config.restart_action, config.restart_delay);
 
-        self.enter(id, ResourceState::Failed, story);
+        self.enter(id, ResourceState::Failed, effects);
         if !wanted {
             return;
         }
         if action == DONT_RESTART {
-            story.resource(Level::Warning, &name, format!("'{name}' stays failed.")).why =
+            effects.resource(Level::Warning, &name, format!("'{name}' stays failed.")).why =
                 vec!["RestartAction is 0: do not restart".to_owned()];
             return;
         }
@@ -73,11 +73,11 @@ impl ClusterState {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.restart_at = Some(at + delay);
             }
-            self.enter(id, ResourceState::DelayRestartingResource, story);
+            self.enter(id, ResourceState::DelayRestartingResource, effects);
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.restart_at = Some(at + delay);
             }
-            story.resource(Level::Warning, &name, format!("'{name}' will be restarted in {} ms.", delay.0)).why =
+            effects.resource(Level::Warning, &name, format!("'{name}' will be restarted in {} ms.", delay.0)).why =
                 vec![count_text, format!("RestartThreshold is {threshold}: restart on this node")];
             return;
         }
@@ -89,17 +89,21 @@ impl ClusterState {
             })
         };
         if action == RESTART_NOTIFY {
-            match self.try_failover(group_id, MoveKind::Failure, vec![count_text.clone(), why_not_here.clone()], story)
-            {
+            match self.try_failover(
+                group_id,
+                MoveKind::Failure,
+                vec![count_text.clone(), why_not_here.clone()],
+                effects,
+            ) {
                 Failover::Moving => {
                     if self.quorum.witness.as_ref().is_some_and(|witness| witness.resource == id) {
                         let text = format!("There is a problem with the witness '{name}'; another node is to host it.");
-                        story.resource(Level::Warning, &name, text).with_event(1558, []);
+                        effects.resource(Level::Warning, &name, text).with_event(1558, []);
                     }
                     return;
                 }
                 Failover::Refused(why) => {
-                    story
+                    effects
                         .group(
                             Level::Error,
                             &group_name,
@@ -112,8 +116,8 @@ impl ClusterState {
                 }
             }
         }
-        self.arm_retry(id, story);
-        story
+        self.arm_retry(id, effects);
+        effects
             .group(
                 Level::Error,
                 &group_name,
@@ -130,7 +134,7 @@ impl ClusterState {
         id: Guid,
         code: u32,
         proposer: NodeId,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let resource = self.resource(id)?;
         let group = self.group(resource.group)?;
@@ -140,7 +144,7 @@ impl ClusterState {
         }
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
         let text = format!("The application inside '{name}' in clustered role '{group_name}' has failed, code {code}.");
-        story.resource(Level::Error, &name, text).with_event(1250, [&name, &group_name]).why =
+        effects.resource(Level::Error, &name, text).with_event(1250, [&name, &group_name]).why =
             vec![format!("EmbeddedFailureAction is {action}")];
         if action == LOG_INSIDE {
             self.later.failed_inside.insert(id);
@@ -148,49 +152,50 @@ impl ClusterState {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.failing = Some(Cause::Reported { code });
             }
-            self.issue(id, ResourceState::Terminating, story);
+            self.issue(id, ResourceState::Terminating, effects);
         }
         Ok(Answer::Done)
     }
 
     /// RetryPeriodOnFailure: one more attempt later.
-    fn arm_retry(&mut self, id: Guid, story: &mut Story) {
+    fn arm_retry(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         let Some(period) = resource.config.retry_period else { return };
-        resource.retry_at = Some(story.at + period);
+        resource.retry_at = Some(effects.at + period);
         let text = format!("'{}' will be tried once more in {} ms.", resource.config.name, period.0);
         let name = resource.config.name.clone();
-        story.resource(Level::Information, &name, text).why = vec![format!("RetryPeriodOnFailure is {} ms", period.0)];
+        effects.resource(Level::Information, &name, text).why =
+            vec![format!("RetryPeriodOnFailure is {} ms", period.0)];
     }
 
     /// RetryPeriodOnFailure is over: one attempt. The failures of the past do not count against it, but the next failure
     /// is over the threshold at once, so that one attempt it is.
-    pub(super) fn retry_failed(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn retry_failed(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.retry_at = None;
         if resource.state != ResourceState::Failed {
             return;
         }
         let threshold = usize::try_from(resource.config.restart_threshold).unwrap_or(usize::MAX);
-        resource.failures = std::iter::repeat_n(story.at, threshold.min(limits::REMEMBERED_FAILURES)).collect();
+        resource.failures = std::iter::repeat_n(effects.at, threshold.min(limits::REMEMBERED_FAILURES)).collect();
         let name = resource.config.name.clone();
-        story.resource(Level::Warning, &name, format!("Trying '{name}' once more.")).why =
+        effects.resource(Level::Warning, &name, format!("Trying '{name}' once more.")).why =
             vec!["RetryPeriodOnFailure is over".to_owned()];
-        self.enter(id, ResourceState::Offline, story);
+        self.enter(id, ResourceState::Offline, effects);
     }
 
     /// Somebody acted, or the resource is in a new place: the past is forgotten.
-    pub(super) fn forget_failures(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn forget_failures(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.failures.clear();
         resource.retry_at = None;
         if matches!(resource.state, ResourceState::Failed | ResourceState::DelayRestartingResource) {
-            self.enter(id, ResourceState::Offline, story);
+            self.enter(id, ResourceState::Offline, effects);
         }
     }
 
     /// The resource's process is gone with its node or its lease, through no fault of its own: at rest, not counted.
-    pub(super) fn lost(&mut self, id: Guid, story: &mut Story) {
+    pub(super) fn lost(&mut self, id: Guid, effects: &mut Effects) {
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.failing = None;
         resource.locked = None;
@@ -198,7 +203,7 @@ impl ClusterState {
         resource.generation += 1;
         let was_at_rest = matches!(resource.state, ResourceState::Offline | ResourceState::Failed);
         if !was_at_rest {
-            self.enter(id, ResourceState::Offline, story);
+            self.enter(id, ResourceState::Offline, effects);
         }
     }
 

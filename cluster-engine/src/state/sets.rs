@@ -10,11 +10,11 @@ use clusreg::{Batch, Value};
 use super::command::{Answer, Providers};
 use super::configure::check_name;
 use super::dependency::Expression;
+use super::effects::Effects;
 use super::group_order::PROVIDERS;
 use super::object::Object;
 use super::objects::ClusterState;
 use super::property::Kind;
-use super::story::Story;
 use crate::{Component, Guid, Level, Refusal, code};
 
 /// Value with the ids of the groups in a set or a rule.
@@ -31,7 +31,7 @@ impl ClusterState {
         set: &Object,
         name: &str,
         settings: &[(String, u32)],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let kind = set.kind();
         let (word, _) = super::object::kind_word(kind);
@@ -56,13 +56,13 @@ impl ClusterState {
             .set_value("Name", Value::sz(name))
             .set_value(GROUPS, Value::multi_sz(Vec::<String>::new()));
         let batch = settings.iter().fold(batch, |batch, (name, value)| batch.set_value(name, Value::dword(*value)));
-        self.try_write(&batch, story)?;
-        story.tell(Level::Information, Component::Rcm, None, format!("The {word} '{name}' was created."));
+        self.try_write(&batch, effects)?;
+        effects.tell(Level::Information, Component::Rcm, None, format!("The {word} '{name}' was created."));
         Ok(Answer::Done)
     }
 
     /// DeleteClusterGroupSet, ClusterRemoveAffinityRule. Its groups stay, and what depended on it does not any more.
-    pub(super) fn delete_set(&mut self, set: &Object, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn delete_set(&mut self, set: &Object, effects: &mut Effects) -> Result<Answer, Refusal> {
         let name = self.name_of(set)?;
         let (word, _) = super::object::kind_word(set.kind());
         if !matches!(set.kind(), Kind::GroupSet | Kind::AffinityRule) {
@@ -76,9 +76,9 @@ impl ClusterState {
                 batch = batch.create_key(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers));
             }
         }
-        self.write(batch, story);
-        self.touch_all(story);
-        story.tell(Level::Information, Component::Rcm, None, format!("The {word} '{name}' was deleted."));
+        self.write(batch, effects);
+        self.touch_all(effects);
+        effects.tell(Level::Information, Component::Rcm, None, format!("The {word} '{name}' was deleted."));
         Ok(Answer::Done)
     }
 
@@ -88,7 +88,7 @@ impl ClusterState {
         set: &Object,
         group: Guid,
         domains: Option<(u32, u32)>,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let (set_name, group_name) = (self.name_of(set)?, self.group(group)?.config.name.clone());
         let present = match set.kind() {
@@ -107,10 +107,10 @@ impl ClusterState {
             batch = batch.create_key(Object::Group(group).key());
             batch = batch.set_value("FaultDomain", Value::dword(fault)).set_value("UpdateDomain", Value::dword(update));
         }
-        self.try_write(&batch, story)?;
-        self.touch_all(story);
+        self.try_write(&batch, effects)?;
+        self.touch_all(effects);
         let text = format!("Group '{group_name}' belongs to '{set_name}' now.");
-        story.group(Level::Information, &group_name, text);
+        effects.group(Level::Information, &group_name, text);
         Ok(Answer::Done)
     }
 
@@ -119,7 +119,7 @@ impl ClusterState {
         &mut self,
         set: Option<&Object>,
         group: Guid,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let group_name = self.group(group)?.config.name.clone();
         let none = || {
@@ -138,10 +138,10 @@ impl ClusterState {
             let text = format!("Group '{group_name}' is not in '{set_name}'.");
             return Err(Refusal::new(code::ERROR_NOT_FOUND, text).fact("Group", &group_name));
         }
-        self.write(Batch::at(set.key()).set_value(GROUPS, Value::multi_sz(groups)), story);
-        self.touch_all(story);
+        self.write(Batch::at(set.key()).set_value(GROUPS, Value::multi_sz(groups)), effects);
+        self.touch_all(effects);
         let text = format!("Group '{group_name}' does not belong to '{set_name}' any more.");
-        story.group(Level::Information, &group_name, text);
+        effects.group(Level::Information, &group_name, text);
         Ok(Answer::Done)
     }
 
@@ -150,7 +150,7 @@ impl ClusterState {
         &mut self,
         dependent: &Object,
         change: &Providers,
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         let name = self.name_of(dependent)?;
         let mut providers = self.listed(dependent, PROVIDERS);
@@ -184,9 +184,9 @@ impl ClusterState {
             }
         }
         self.refuse_circle(dependent, &name, &providers)?;
-        self.write(Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), story);
-        self.touch_all(story);
-        story.tell(Level::Information, Component::Rcm, None, format!("What '{name}' depends on was changed."));
+        self.write(Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), effects);
+        self.touch_all(effects);
+        effects.tell(Level::Information, Component::Rcm, None, format!("What '{name}' depends on was changed."));
         Ok(Answer::Done)
     }
 
@@ -247,7 +247,7 @@ impl ClusterState {
     }
 
     /// Groups may wait for something else now.
-    fn touch_all(&self, story: &mut Story) {
-        self.groups.keys().for_each(|group| story.touch(*group));
+    fn touch_all(&self, effects: &mut Effects) {
+        self.groups.keys().for_each(|group| effects.touch(*group));
     }
 }

@@ -4,20 +4,20 @@ use clusreg::{Batch, Value};
 
 use super::command::Answer;
 use super::configure::check_name;
+use super::effects::Effects;
 use super::object::{Object, kind_word};
 use super::objects::ClusterState;
 use super::property::{self, Kind};
-use super::story::Story;
 use crate::{Component, Guid, Level, Refusal, code};
 
 impl ClusterState {
     /// SetClusterName, SetClusterGroupName and their kin.
-    pub(super) fn rename(&mut self, object: &Object, name: &str, story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn rename(&mut self, object: &Object, name: &str, effects: &mut Effects) -> Result<Answer, Refusal> {
         let old = self.name_of(object)?;
         let (word, _) = kind_word(object.kind());
         let value = match object {
-            Object::Group(id) => return self.rename_group(*id, name, story),
-            Object::Resource(id) => return self.rename_resource(*id, name, story),
+            Object::Group(id) => return self.rename_group(*id, name, effects),
+            Object::Resource(id) => return self.rename_resource(*id, name, effects),
             Object::Node(_) | Object::ResourceType(_) => {
                 let text = format!("A {word} keeps its name, because others know it by that.");
                 return Err(Refusal::new(code::ERROR_CALL_NOT_IMPLEMENTED, text));
@@ -38,11 +38,11 @@ impl ClusterState {
                 "Name"
             }
         };
-        self.try_write(&Batch::at(object.key()).set_value(value, Value::sz(name)), story)?;
+        self.try_write(&Batch::at(object.key()).set_value(value, Value::sz(name)), effects)?;
         if *object == Object::Cluster {
-            self.rename_core(name, story);
+            self.rename_core(name, effects);
         }
-        story.tell(Level::Information, Component::Rcm, None, format!("The {word} '{old}' is called '{name}' now."));
+        effects.tell(Level::Information, Component::Rcm, None, format!("The {word} '{old}' is called '{name}' now."));
         Ok(Answer::Done)
     }
 
@@ -51,7 +51,7 @@ impl ClusterState {
         &mut self,
         object: &Object,
         values: &[(String, Option<Value>)],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         self.name_of(object)?;
         self.refuse_last_vote(object, values)?;
@@ -69,19 +69,19 @@ impl ClusterState {
             self.check_new_type(*id, values)?;
         }
         let ignored = self.config.ignores_persistent_state;
-        self.try_write(&batch, story)?;
+        self.try_write(&batch, effects)?;
         if ignored && !self.config.ignores_persistent_state {
-            self.heed_persistent_state(story);
+            self.heed_persistent_state(effects);
         }
         match object {
-            Object::Group(id) => story.touch(*id),
-            Object::Resource(id) => story.touch(self.resource(*id)?.group),
+            Object::Group(id) => effects.touch(*id),
+            Object::Resource(id) => effects.touch(self.resource(*id)?.group),
             // Groups wait for a set by its properties.
-            Object::GroupSet(_) => self.groups.keys().for_each(|group| story.touch(*group)),
+            Object::GroupSet(_) => self.groups.keys().for_each(|group| effects.touch(*group)),
             // What groups wait for may be over: an enforced conflict, room that is counted in another way.
             Object::Cluster => {
-                story.made_room = true;
-                self.plan_balance(story.at);
+                effects.made_room = true;
+                self.plan_balance(effects.at);
             }
             Object::Node(_)
             | Object::ResourceType(_)
@@ -113,7 +113,7 @@ impl ClusterState {
         &mut self,
         object: &Object,
         values: &[(String, Option<Value>)],
-        story: &mut Story,
+        effects: &mut Effects,
     ) -> Result<Answer, Refusal> {
         self.name_of(object)?;
         let batch = Batch::at("").create_key(object.parameters());
@@ -121,14 +121,18 @@ impl ClusterState {
             Some(value) => batch.set_value(name, value.clone()),
             None => batch.delete_value(name),
         });
-        self.try_write(&batch, story)?;
+        self.try_write(&batch, effects)?;
         // The memory of nodes and machines is a private property.
-        story.made_room = true;
+        effects.made_room = true;
         Ok(Answer::Done)
     }
 
     /// SetClusterNetworkPriorityOrder: the first one is used first. Networks that are not named keep what they have.
-    pub(super) fn set_network_priorities(&mut self, networks: &[Guid], story: &mut Story) -> Result<Answer, Refusal> {
+    pub(super) fn set_network_priorities(
+        &mut self,
+        networks: &[Guid],
+        effects: &mut Effects,
+    ) -> Result<Answer, Refusal> {
         let mut batch = Batch::at("");
         for (place, network) in (0_u32..).zip(networks) {
             let object = Object::Network(*network);
@@ -139,7 +143,7 @@ impl ClusterState {
             }
             batch = batch.create_key(object.key()).set_value("Priority", Value::dword(place));
         }
-        self.write(batch, story);
+        self.write(batch, effects);
         Ok(Answer::Done)
     }
 

@@ -17,9 +17,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
+use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind, NodeState, Resource, ResourceState};
 use super::placement;
-use super::story::Story;
 use crate::{Component, Guid, Level, NodeId, Time};
 
 /// What concerns all nodes together.
@@ -35,7 +35,7 @@ pub struct Whole {
 
 impl ClusterState {
     /// Stop-Cluster.
-    pub(super) fn stop_cluster(&mut self, story: &mut Story) -> Answer {
+    pub(super) fn stop_cluster(&mut self, effects: &mut Effects) -> Answer {
         let is_up = self.nodes.values().any(|n| n.state == NodeState::Up);
         if self.whole.stopping || !is_up {
             return if is_up { Answer::Pending } else { Answer::Done };
@@ -44,15 +44,15 @@ impl ClusterState {
         // Every life that is known now is to end, also one that is cut off and hears of it later.
         for node in self.nodes.choose_mut(|n| n.incarnation != 0) {
             node.leaving = true;
-            self.later.leaving_until.insert(node.id, story.at + self.config.shutdown_timeout);
+            self.later.leaving_until.insert(node.id, effects.at + self.config.shutdown_timeout);
         }
         let text = "The cluster is shutting down: every group goes offline on the node that owns it.";
-        story.tell(Level::Information, Component::Cs, None, text);
+        effects.tell(Level::Information, Component::Cs, None, text);
         for node in self.later.isolated.keys().map(|id| self.node_name(*id)).collect::<Vec<_>>() {
             let text = format!(
                 "Groups may still run on the isolated node '{node}'; the cluster stops when their time is over."
             );
-            story.node(Level::Warning, Component::Cs, &node, text);
+            effects.node(Level::Warning, Component::Cs, &node, text);
         }
         let groups: Vec<Guid> = self.groups.keys().copied().collect();
         for id in groups {
@@ -60,9 +60,9 @@ impl ClusterState {
             // Whatever the resources would say to the drain, nothing goes on running there.
             if group.drain.take().is_some() {
                 let target = self.groups.get(&id).and_then(|g| self.nodes.get(&g.owner)?.drain_target);
-                self.drive_off(id, target, story);
+                self.drive_off(id, target, effects);
             }
-            story.touch(id);
+            effects.touch(id);
         }
         Answer::Pending
     }
@@ -73,7 +73,7 @@ impl ClusterState {
     }
 
     /// Nothing runs any more: the cluster has stopped.
-    pub(super) fn finish_stop(&mut self, story: &mut Story) {
+    pub(super) fn finish_stop(&mut self, effects: &mut Effects) {
         if !self.whole.stopping {
             return;
         }
@@ -90,17 +90,17 @@ impl ClusterState {
             node.state = NodeState::Down;
             // Its service ends a moment later.
             node.fenced = false;
-            node.down_at = story.index;
+            node.down_at = effects.index;
             self.whole.awaited.insert(node.id);
         }
         let last: Vec<Guid> = self.resources.values().filter(|r| r.state.is_active()).map(|r| r.id).collect();
         for id in last {
-            self.lost(id, story);
+            self.lost(id, effects);
         }
         if let Some(witness) = &mut self.quorum.witness {
             witness.host = None;
         }
-        story.tell(Level::Information, Component::Cs, None, "The cluster has stopped.");
+        effects.tell(Level::Information, Component::Cs, None, "The cluster has stopped.");
     }
 
     /// A node left the membership by itself while the cluster is being stopped: it is awaited like the others.
@@ -131,34 +131,34 @@ impl ClusterState {
     }
 
     /// A node has started: after a stop of the whole cluster its groups have waited for it.
-    pub(super) fn came_back(&mut self, id: NodeId, story: &mut Story) {
+    pub(super) fn came_back(&mut self, id: NodeId, effects: &mut Effects) {
         self.whole.awaited.remove(&id);
         if std::mem::take(&mut self.whole.stopping) {
             let name = self.node_name(id);
             let text = format!("Node '{name}' has started before the cluster had stopped completely: it goes on.");
-            story.tell(Level::Warning, Component::Cs, None, text);
+            effects.tell(Level::Warning, Component::Cs, None, text);
             // What was to end where it is goes elsewhere now, the quorum resource too.
-            self.groups.keys().for_each(|group| story.touch(*group));
+            self.groups.keys().for_each(|group| effects.touch(*group));
         }
         if self.whole.awaited.is_empty() {
             self.whole.until = None;
         } else {
-            self.whole.until.get_or_insert(story.at + self.config.group_wait_delay);
+            self.whole.until.get_or_insert(effects.at + self.config.group_wait_delay);
         }
     }
 
     /// A node that stopped with the cluster did not come back at once.
-    pub(super) fn tell_awaited(&self, id: NodeId, story: &mut Story) {
+    pub(super) fn tell_awaited(&self, id: NodeId, effects: &mut Effects) {
         let name = self.node_name(id);
         let text = format!("Node '{name}' has not come back yet; its groups wait for it.");
         let seconds = self.config.group_wait_delay.0 / 1000;
-        story.node(Level::Warning, Component::Rcm, &name, text).why =
+        effects.node(Level::Warning, Component::Rcm, &name, text).why =
             vec![format!("it owned them when the cluster was stopped; ClusterGroupWaitDelay is {seconds} s")];
     }
 
     /// ClusterGroupWaitDelay is over: nobody is awaited any more.
-    pub(super) fn end_waiting(&mut self, story: &mut Story) {
-        if self.whole.until.is_none_or(|until| until > story.at) {
+    pub(super) fn end_waiting(&mut self, effects: &mut Effects) {
+        if self.whole.until.is_none_or(|until| until > effects.at) {
             return;
         }
         self.whole.until = None;
@@ -166,13 +166,13 @@ impl ClusterState {
             let name = self.node_name(node);
             let text =
                 format!("Node '{name}' did not come back in time (ClusterGroupWaitDelay); others take its groups.");
-            story.node(Level::Warning, Component::Rcm, &name, text);
+            effects.node(Level::Warning, Component::Rcm, &name, text);
         }
-        self.place_orphans(story);
+        self.place_orphans(effects);
     }
 
     /// What is wanted online and ended with a paused node cannot start there again: it goes to another one.
-    pub(super) fn leave_paused_nodes(&mut self, story: &mut Story) {
+    pub(super) fn leave_paused_nodes(&mut self, effects: &mut Effects) {
         let is_stranded = |group: &&Group| {
             let owner = self.nodes.get(&group.owner);
             owner.is_some_and(|n| n.state == NodeState::Up && n.paused && !n.leaving)
@@ -188,7 +188,7 @@ impl ClusterState {
             if let Some(to) = decision.chosen {
                 let mut why = vec!["its node is paused, and nothing of it runs there any more".to_owned()];
                 why.extend(decision.sentences());
-                self.begin_move(id, to, MoveKind::Drain, why, story);
+                self.begin_move(id, to, MoveKind::Drain, why, effects);
             }
         }
     }

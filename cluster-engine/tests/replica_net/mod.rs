@@ -2,9 +2,6 @@
 //! promise. Time is counted in ticks; one tick delivers what is due, completes what the disks owe, and lets time pass on
 //! every host. Nothing is random but [`Dice`], so a seed replays.
 
-// Only the tests beside it read this.
-#![allow(missing_docs)]
-
 pub mod ledger;
 pub mod weather;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_engine::state::parity::{Parity, Standing, TABLE};
+use cluster_engine::state::parity::{Parity, Support, TABLE};
 use cluster_engine::state::property::{self, Kind};
 
 #[test]
@@ -16,7 +16,7 @@ fn every_property_has_one_row() {
 fn every_proof_names_its_property() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let wrong = TABLE.iter().filter_map(|row| {
-        let Standing::Works(proof) = row.standing else { return None };
+        let Support::Works(proof) = row.support else { return None };
         let text = std::fs::read_to_string(root.join(proof)).unwrap_or_default();
         let names_it = if proof.ends_with(".scenario") { story_names(&text, row.name) } else { test_names(&text, row) };
         (!names_it).then(|| format!("{:?}.{}: {proof}", row.object, row.name))
@@ -54,6 +54,6 @@ fn test_names(text: &str, row: &Parity) -> bool {
 
 #[test]
 fn most_of_what_can_mean_something_works() {
-    let works = TABLE.iter().filter(|row| matches!(row.standing, Standing::Works(_))).count();
+    let works = TABLE.iter().filter(|row| matches!(row.support, Support::Works(_))).count();
     assert!(works >= 130, "only {works} of {} have an effect", TABLE.len());
 }

@@ -38,7 +38,7 @@ enum Read {
 
 /// Where a verb may stand.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Section {
     /// Before `begin`.
     Before,
     /// After it.
@@ -50,86 +50,91 @@ enum Place {
 struct Verb {
     word: &'static str,
     form: &'static str,
-    place: Place,
+    place: Section,
     read: Read,
 }
 
-const fn verb(word: &'static str, form: &'static str, place: Place, read: Read) -> Verb {
+const fn verb(word: &'static str, form: &'static str, place: Section, read: Read) -> Verb {
     Verb { word, form, place, read }
 }
 
 const VERBS: &[Verb] = &[
-    verb("nodes", "nodes COUNT [networks COUNT] [seed NUMBER] [clock HH:MM]", Place::Before, Read::Own(prepare::nodes)),
+    verb(
+        "nodes",
+        "nodes COUNT [networks COUNT] [seed NUMBER] [clock HH:MM]",
+        Section::Before,
+        Read::Own(prepare::nodes),
+    ),
     verb(
         "group",
         "group NAME on NODE [preferred NODE...] [set PROPERTY VALUE...]",
-        Place::Before,
+        Section::Before,
         Read::Own(prepare::group),
     ),
     verb(
         "resource",
         "resource NAME in GROUP [depends [NAME] and ([NAME] or [NAME])...] [possible NODE...] [set PROPERTY VALUE...]",
-        Place::Before,
+        Section::Before,
         Read::Own(prepare::resource),
     ),
-    verb("disk", "disk NAME [interval SPAN]", Place::Before, Read::Own(prepare::disk)),
-    verb("share", "share NAME [delay SPAN]", Place::Before, Read::Own(prepare::share)),
-    verb("begin", "begin", Place::Before, Read::Own(|_, _| Ok(StepKind::Begin))),
-    verb("at", "at SPAN | at HH:MM", Place::After, Read::Own(conditions::at)),
-    verb("after", "after SPAN", Place::Anywhere, Read::Own(conditions::after)),
-    verb("online", "online GROUP [on NODE] [from NODE] | online RESOURCE [from NODE]", Place::Anywhere, Read::Order),
-    verb("offline", "offline GROUP [from NODE] | offline RESOURCE [force] [from NODE]", Place::Anywhere, Read::Order),
-    verb("move", "move GROUP [to NODE] [from NODE]", Place::Anywhere, Read::Order),
-    verb("delete", "delete GROUP [force] [from NODE] | delete RESOURCE [from NODE]", Place::Anywhere, Read::Order),
-    verb("pause", "pause NODE [drain [to NODE]] [from NODE]", Place::Anywhere, Read::Order),
-    verb("resume", "resume NODE [failback | policy] [from NODE]", Place::Anywhere, Read::Order),
-    verb("evict", "evict NODE [from NODE]", Place::Anywhere, Read::Order),
-    verb("set", "set [private] PROPERTY VALUE... [of NAME] [from NODE]", Place::Anywhere, Read::Order),
-    verb("depend", "depend GROUP on GROUP... [from NODE]", Place::Anywhere, Read::Order),
+    verb("disk", "disk NAME [interval SPAN]", Section::Before, Read::Own(prepare::disk)),
+    verb("share", "share NAME [delay SPAN]", Section::Before, Read::Own(prepare::share)),
+    verb("begin", "begin", Section::Before, Read::Own(|_, _| Ok(StepKind::Begin))),
+    verb("at", "at SPAN | at HH:MM", Section::After, Read::Own(conditions::at)),
+    verb("after", "after SPAN", Section::Anywhere, Read::Own(conditions::after)),
+    verb("online", "online GROUP [on NODE] [from NODE] | online RESOURCE [from NODE]", Section::Anywhere, Read::Order),
+    verb("offline", "offline GROUP [from NODE] | offline RESOURCE [force] [from NODE]", Section::Anywhere, Read::Order),
+    verb("move", "move GROUP [to NODE] [from NODE]", Section::Anywhere, Read::Order),
+    verb("delete", "delete GROUP [force] [from NODE] | delete RESOURCE [from NODE]", Section::Anywhere, Read::Order),
+    verb("pause", "pause NODE [drain [to NODE]] [from NODE]", Section::Anywhere, Read::Order),
+    verb("resume", "resume NODE [failback | policy] [from NODE]", Section::Anywhere, Read::Order),
+    verb("evict", "evict NODE [from NODE]", Section::Anywhere, Read::Order),
+    verb("set", "set [private] PROPERTY VALUE... [of NAME] [from NODE]", Section::Anywhere, Read::Order),
+    verb("depend", "depend GROUP on GROUP... [from NODE]", Section::Anywhere, Read::Order),
     verb(
         "rule",
         "rule NAME SameNode|SameFaultDomain|DifferentNode|DifferentFaultDomain GROUP... [from NODE]",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Order,
     ),
     verb(
         "quorum",
         "quorum node majority | quorum node and disk NAME | quorum node and share NAME | quorum disk only NAME; \
          each [from NODE]",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Order,
     ),
-    verb("dynamic", "dynamic quorum on|off [from NODE]", Place::Anywhere, Read::Order),
-    verb("write", "write at NODE", Place::Anywhere, Read::Own(acts::write)),
-    verb("fail", "fail RESOURCE [on request [from NODE]]", Place::Anywhere, Read::Own(acts::fail)),
-    verb("kill", "kill NODE...", Place::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Kill))),
-    verb("freeze", "freeze NODE...", Place::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Freeze))),
-    verb("thaw", "thaw NODE...", Place::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Thaw))),
-    verb("start", "start NODE...", Place::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Start))),
-    verb("stop", "stop NODE... | stop cluster [from NODE]", Place::Anywhere, Read::Own(acts::stop)),
-    verb("force", "force NODE", Place::Anywhere, Read::Own(acts::force)),
-    verb("prevent", "prevent NODE...", Place::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Prevent))),
+    verb("dynamic", "dynamic quorum on|off [from NODE]", Section::Anywhere, Read::Order),
+    verb("write", "write at NODE", Section::Anywhere, Read::Own(acts::write)),
+    verb("fail", "fail RESOURCE [on request [from NODE]]", Section::Anywhere, Read::Own(acts::fail)),
+    verb("kill", "kill NODE...", Section::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Kill))),
+    verb("freeze", "freeze NODE...", Section::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Freeze))),
+    verb("thaw", "thaw NODE...", Section::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Thaw))),
+    verb("start", "start NODE...", Section::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Start))),
+    verb("stop", "stop NODE... | stop cluster [from NODE]", Section::Anywhere, Read::Own(acts::stop)),
+    verb("force", "force NODE", Section::Anywhere, Read::Own(acts::force)),
+    verb("prevent", "prevent NODE...", Section::Anywhere, Read::Own(|w, k| acts::service(w, k, ServiceFault::Prevent))),
     verb(
         "cut",
         "cut NODE NODE | cut NODE to NODE | cut storage of NODE... | cut network NETWORK [of NODE | NODE NODE]",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Own(|w, k| acts::wire(w, k, true)),
     ),
     verb(
         "mend",
         "mend NODE NODE | mend NODE to NODE | mend all | mend storage [of NODE...] | \
          mend network NETWORK [of NODE | NODE NODE]",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Own(|w, k| acts::wire(w, k, false)),
     ),
-    verb("partition", "partition NODE... | NODE... [| NODE...]...", Place::Anywhere, Read::Own(acts::partition)),
-    verb("heal", "heal", Place::Anywhere, Read::Own(acts::heal)),
+    verb("partition", "partition NODE... | NODE... [| NODE...]...", Section::Anywhere, Read::Own(acts::partition)),
+    verb("heal", "heal", Section::Anywhere, Read::Own(acts::heal)),
     verb(
         "until",
         "until settled | until NAME is STATE [on NODE] | until NODE runs RESOURCE | until event ID [at NODE] | \
          until step STEP [at NODE] | until votes NODE... [witness] | until witness on NODE | until witness nowhere | \
          until quorum kept|lost at NODE | until network NETWORK [of NODE] STATE; each [within SPAN]",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Own(conditions::until),
     ),
     verb(
@@ -139,7 +144,7 @@ const VERBS: &[Verb] = &[
          expect votes NODE... [witness] | expect witness on NODE | expect witness nowhere | \
          expect quorum kept|lost at NODE | expect network NETWORK [of NODE] STATE | expect acknowledged | expect unanswered | expect refused [CODE] | \
          expect refused CODE: ORDER",
-        Place::Anywhere,
+        Section::Anywhere,
         Read::Own(conditions::expect),
     ),
 ];
@@ -226,9 +231,9 @@ fn read_words(words: &mut Words, known: &mut Known, has_begun: &mut bool) -> Mea
     };
     let with_form = |text: String| format!("{text}. Write: {}", verb.form);
     let wrong_place = match verb.place {
-        Place::Before if *has_begun => Some("must stand before 'begin'"),
-        Place::After if !*has_begun => Some("must stand after 'begin'"),
-        Place::Before | Place::After | Place::Anywhere => None,
+        Section::Before if *has_begun => Some("must stand before 'begin'"),
+        Section::After if !*has_begun => Some("must stand after 'begin'"),
+        Section::Before | Section::After | Section::Anywhere => None,
     };
     if let Some(wrong) = wrong_place {
         return Err(format!("'{}' {wrong}", verb.word));

@@ -20,8 +20,6 @@ pub struct Timed {
 
 /// One thing that happens.
 #[derive(Clone, Debug, PartialEq)]
-// The fields are named for what they are.
-#[allow(missing_docs)]
 pub enum Act {
     Kill(NodeId),
     Start(NodeId),

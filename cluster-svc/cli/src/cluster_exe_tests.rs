@@ -5,7 +5,7 @@ use expect_test::expect_file;
 
 use super::args::Cluster;
 use super::commands_tests::{Kept, told_on};
-use super::legacy::lines::{LINES, OldLine, Standing};
+use super::legacy::lines::{Compatibility, LINES, OldLine};
 use super::session::Session;
 use super::ways_in_tests::words;
 use super::{carry_out, present_syntax};
@@ -51,7 +51,7 @@ fn the_lines_of_an_old_script() {
             let lines: Vec<&str> = answer.lines().collect();
             let is_refused = lines.iter().skip(1).any(|line| line.starts_with('['));
             let is_expected = REFUSED.contains(line);
-            assert!(*standing != Standing::Same || is_refused == is_expected, "{answer}");
+            assert!(*standing != Compatibility::Same || is_refused == is_expected, "{answer}");
             told.extend(lines.iter().take(MOST_LINES).map(|line| format!("{line}\n")));
             if lines.len() > MOST_LINES {
                 told.push_str("...\n");

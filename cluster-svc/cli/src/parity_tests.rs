@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use cluster_api::codes::events;
 use cluster_engine::state::kind_word;
-use cluster_engine::state::parity::{Standing, TABLE};
+use cluster_engine::state::parity::{Support, TABLE};
 
 use crate::cmdlets;
 use crate::legacy::lines;
@@ -42,7 +42,7 @@ fn the_page_says_what_the_code_says() {
 }
 
 fn properties(text: &mut String) {
-    let works = TABLE.iter().filter(|row| matches!(row.standing, Standing::Works(_))).count();
+    let works = TABLE.iter().filter(|row| matches!(row.support, Support::Works(_))).count();
     let _ = write!(
         text,
         "\n## Common properties\n{works} of {} have their effect. The others are checked, kept and returned as they were given.\n\n\
@@ -50,9 +50,9 @@ fn properties(text: &mut String) {
         TABLE.len()
     );
     for row in TABLE {
-        let effect = match row.standing {
-            Standing::Works(proof) => format!("yes: [{}](../{proof})", proof.rsplit('/').next().unwrap_or(proof)),
-            Standing::Kept(why) => format!("no: {why}"),
+        let effect = match row.support {
+            Support::Works(proof) => format!("yes: [{}](../{proof})", proof.rsplit('/').next().unwrap_or(proof)),
+            Support::Kept(why) => format!("no: {why}"),
         };
         let _ = writeln!(text, "| {} | {} | {effect} |", kind_word(row.object).0, row.name);
     }
@@ -112,7 +112,7 @@ fn cmdlets(text: &mut String) {
 }
 
 fn old_lines(text: &mut String) {
-    let same = lines::LINES.iter().filter(|line| line.standing == lines::Standing::Same).count();
+    let same = lines::LINES.iter().filter(|line| line.standing == lines::Support::Same).count();
     let _ = write!(
         text,
         "\n## Lines of cluster.exe\n{same} of {} do the same, as far as the reference tells. The columns of nodes, groups and resources are those of \
@@ -122,8 +122,8 @@ fn old_lines(text: &mut String) {
     );
     for line in lines::LINES {
         let different = match line.standing {
-            lines::Standing::Same => "",
-            lines::Standing::Differs(what) => what,
+            lines::Support::Same => "",
+            lines::Support::Differs(what) => what,
         };
         let _ =
             writeln!(text, "| `{}` | `{}` | {} |", in_a_cell(line.line), in_a_cell(line.present), in_a_cell(different));

@@ -78,14 +78,14 @@ fn at_once(rows: &[AtOnce]) -> String {
 
 /// Splits of the same sizes and the same place of the witness in one row; the smaller side is the left one.
 fn splits(table: &Table) -> String {
-    let mut rows: BTreeMap<(usize, Place), [u32; 3]> = BTreeMap::new();
+    let mut rows: BTreeMap<(usize, WitnessAt), [u32; 3]> = BTreeMap::new();
     for split in &table.splits {
         let is_turned = split.left.len() > split.right.len();
         let turned = |side| if is_turned { other(side) } else { side };
         let place = match split.witness.map(turned) {
-            Some(Side::Left) => Place::Left,
-            Some(Side::Right) => Place::Right,
-            None => Place::Nobody,
+            Some(Side::Left) => WitnessAt::Left,
+            Some(Side::Right) => WitnessAt::Right,
+            None => WitnessAt::Nobody,
         };
         let counts = rows.entry((split.left.len().min(split.right.len()), place)).or_default();
         let winner = match split.survivor.map(turned) {
@@ -100,9 +100,9 @@ fn splits(table: &Table) -> String {
     let rows = rows.into_iter().map(|((small, place), [left, right, neither])| {
         let witness = match (has_witness, place) {
             (false, _) => "",
-            (true, Place::Left) => "left",
-            (true, Place::Right) => "right",
-            (true, Place::Nobody) => "nobody",
+            (true, WitnessAt::Left) => "left",
+            (true, WitnessAt::Right) => "right",
+            (true, WitnessAt::Nobody) => "nobody",
         };
         let sides = format!("{small} | {}", nodes - small);
         [sides, witness.to_owned(), left.to_string(), right.to_string(), neither.to_string()]
@@ -112,7 +112,7 @@ fn splits(table: &Table) -> String {
 
 /// Who has the witness, in the order of the rows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Place {
+enum WitnessAt {
     Left,
     Right,
     Nobody,

@@ -24,7 +24,7 @@ use serde_json::Value as Json;
 use tokio::sync::{broadcast, watch};
 
 use crate::api::{Guard, readers, router_for};
-use crate::requests::door::{Door, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
+use crate::requests::backend::{Backend, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
 
 /// How many updates a listener may fall behind.
 pub const UPDATE_LAG: usize = 64;
@@ -185,7 +185,7 @@ impl Fake {
     }
 }
 
-impl Door for Fake {
+impl Backend for Fake {
     fn look(&self) -> Later<'_, Result<Look, Gone>> {
         let inner = self.lock();
         let look = Look { state: Arc::new(inner.cluster.state.clone()), vantage: inner.vantage.clone() };
@@ -325,10 +325,10 @@ impl Server {
     pub async fn start(fake: &Arc<Fake>) -> Server {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
-        let door = Arc::clone(fake) as Arc<dyn Door>;
+        let backend = Arc::clone(fake) as Arc<dyn Backend>;
         let port = listener.local_addr().expect("it is bound").port();
-        let guard = Guard::new(token().forever(), port, readers(Arc::clone(&door)));
-        let router = router_for(door, &guard);
+        let guard = Guard::new(token().forever(), port, readers(Arc::clone(&backend)));
+        let router = router_for(backend, &guard);
         let task = tokio::spawn(async move {
             axum::serve(listener, router).await.expect("serving ends with the test");
         });

@@ -112,9 +112,9 @@ impl Service {
         if !requests::is_about_state(&ask) {
             return encode(&self.requests.answer(ask).await).into();
         }
-        let door = self.requests.door();
-        let is_current = tokio::time::timeout(PATIENCE, door.catch_up()).await.unwrap_or(false);
-        let state = match door.look().await {
+        let backend = self.requests.backend();
+        let is_current = tokio::time::timeout(PATIENCE, backend.catch_up()).await.unwrap_or(false);
+        let state = match backend.look().await {
             Ok(look) => look.state,
             Err(gone) => return encode(&refused(gone.into())).into(),
         };

@@ -18,7 +18,7 @@ use super::{libraries, partition, proxy};
 use cluster_doors::api::guard::READERS_KEY;
 use cluster_doors::api::refused::Refused;
 use cluster_doors::api::{Guard, IMPORT_BYTES, PREFIX, link, page_router};
-use cluster_doors::requests::door::Later;
+use cluster_doors::requests::backend::Later;
 
 /// The longest body that is taken in, in bytes: more than any node takes.
 const MAX_BODY_BYTES: usize = 2 * IMPORT_BYTES;

@@ -19,7 +19,7 @@ use cluster_engine::state::OwnCluster;
 use super::exchange;
 use super::identity::{FILE_NAME, Identity};
 use super::journal;
-use super::place::{self, Standing};
+use super::place::{self, Provenance};
 use super::process_files;
 use super::secret::Secret;
 use super::start::{Folders, STORE, fresh_guid};
@@ -56,9 +56,9 @@ pub fn survey(folders: &[PathBuf]) -> Result<Survey, String> {
         // A damaged identity has its own words when its node starts.
         let Ok(Some(identity)) = Identity::load(folder) else { continue };
         match place::look(folder, &identity).map_err(failed)? {
-            Standing::Home | Standing::Moved(_) if !identity.has_forgotten => found.has_home = true,
-            Standing::Home | Standing::Moved(_) | Standing::PutBack => found.has_put_back = true,
-            Standing::Copy(of) => found.copy_of = Some(of),
+            Provenance::Home | Provenance::Moved(_) if !identity.has_forgotten => found.has_home = true,
+            Provenance::Home | Provenance::Moved(_) | Provenance::PutBack => found.has_put_back = true,
+            Provenance::Copy(of) => found.copy_of = Some(of),
         }
     }
     Ok(found)

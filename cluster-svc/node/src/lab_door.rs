@@ -52,7 +52,7 @@ pub struct StorageCut {
 pub type Addresses = BTreeMap<u32, String>;
 
 #[derive(Clone)]
-struct Door {
+struct Faults {
     handle: NodeHandle,
     storage: StoragePath,
 }
@@ -64,10 +64,10 @@ pub fn routes(handle: NodeHandle, storage: StoragePath) -> Router {
         .route(ADDRESSES_PATH, post(hear_addresses))
         .route(STORAGE_PATH, post(cut_storage))
         .layer(axum::extract::DefaultBodyLimit::max(MAX_BODY_BYTES))
-        .with_state(Door { handle, storage })
+        .with_state(Faults { handle, storage })
 }
 
-async fn cut(State(door): State<Door>, body: axum::body::Bytes) -> Response {
+async fn cut(State(door): State<Faults>, body: axum::body::Bytes) -> Response {
     match read::<Cut>(&body) {
         Ok(cut) => {
             let link = Link { incoming_cut: cut.incoming, outgoing_cut: cut.outgoing };
@@ -79,7 +79,7 @@ async fn cut(State(door): State<Door>, body: axum::body::Bytes) -> Response {
 }
 
 /// Nodes whose ports have changed find each other so, also when they have no quorum to agree on anything.
-async fn hear_addresses(State(door): State<Door>, body: axum::body::Bytes) -> Response {
+async fn hear_addresses(State(door): State<Faults>, body: axum::body::Bytes) -> Response {
     match read::<Addresses>(&body) {
         Ok(addresses) => {
             for (node, address) in addresses {
@@ -91,7 +91,7 @@ async fn hear_addresses(State(door): State<Door>, body: axum::body::Bytes) -> Re
     }
 }
 
-async fn cut_storage(State(door): State<Door>, body: axum::body::Bytes) -> Response {
+async fn cut_storage(State(door): State<Faults>, body: axum::body::Bytes) -> Response {
     let wanted = match read::<StorageCut>(&body) {
         Ok(wanted) => wanted,
         Err(refused) => return *refused,

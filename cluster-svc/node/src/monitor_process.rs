@@ -81,7 +81,7 @@ pub(super) enum Program {
 }
 
 /// Whose process it is, and where its news go.
-pub(super) struct Door {
+pub(super) struct Mailbox {
     pub(super) host: Host,
     /// Tells this process from earlier ones of the same host.
     pub(super) number: u64,
@@ -104,7 +104,7 @@ impl MonitorProcess {
         setting: &MonitorSetting,
         life: &mut Life,
         program: &Program,
-        door: Door,
+        door: Mailbox,
     ) -> std::io::Result<MonitorProcess> {
         let listener = std::net::TcpListener::bind(("127.0.0.1", 0))?;
         listener.set_nonblocking(true)?;
@@ -181,7 +181,7 @@ impl Program {
 
 struct Task {
     setting: MonitorSetting,
-    door: Door,
+    door: Mailbox,
     world: Option<World>,
     lock: MonitorLock,
     process_id: u32,

@@ -16,7 +16,7 @@ use resmon::protocol::{LibraryVersion, RequestId, ToMonitor, TypeSpec};
 use tokio::sync::{mpsc, oneshot};
 
 use super::earlier::Life;
-use super::monitor_process::{Door, MonitorProcess, MonitorSetting, Program};
+use super::monitor_process::{Mailbox, MonitorProcess, MonitorSetting, Program};
 use super::node::{Input, TypeName};
 use super::services::Services;
 use super::wine::world::{Ground, World};
@@ -455,7 +455,7 @@ impl Monitors {
                 Kind::Native => Program::Native,
                 Kind::Wine => Program::Wine(Box::new(self.world()?)),
             };
-            let door = Door { host, number, inbox: self.inbox.clone() };
+            let door = Mailbox { host, number, inbox: self.inbox.clone() };
             let started = MonitorProcess::start(&self.setting, &mut self.life, &program, door);
             let process = started.map_err(|error| format!("the Resource Monitor cannot be started: {error}"))?;
             self.next_life += 1;

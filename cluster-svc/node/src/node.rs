@@ -38,7 +38,7 @@ use super::secrets::Secrets;
 use super::store::Store;
 use super::tls::Tls;
 use super::wire::Gossip;
-use super::witness::{Place, Take, Witness, WitnessNews};
+use super::witness::{DeviceSpec, Take, Witness, WitnessNews};
 use clients::{Clients, Ticket};
 pub use input::{Input, TypeName};
 
@@ -407,7 +407,7 @@ impl Node {
             Effect::Read { ticket, is_current } => self.let_read(ticket, is_current),
             Effect::Image { index, state } => self.write_down(index, state),
             Effect::WitnessTake { round, resource, voter, may_create } => {
-                let place = Place::read(&self.parts.engine.state().hive, resource);
+                let place = DeviceSpec::read(&self.parts.engine.state().hive, resource);
                 self.parts.witness.take(Take { round, place, voter, may_create });
             }
             Effect::WitnessPersist { epoch, n, writes } => self.parts.witness.persist(epoch, n, writes),

@@ -43,7 +43,7 @@ pub struct Home {
 
 /// What a folder is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum Provenance {
     /// The one that the node wrote last.
     Home,
     /// That one, moved from here.
@@ -115,24 +115,24 @@ impl Home {
 ///
 /// # Errors
 /// When its files cannot be looked at.
-pub fn look(folder: &Path, identity: &Identity) -> io::Result<Standing> {
+pub fn look(folder: &Path, identity: &Identity) -> io::Result<Provenance> {
     // Written by a version that did not know homes.
-    let Some(home) = &identity.home else { return Ok(Standing::Home) };
+    let Some(home) = &identity.home else { return Ok(Provenance::Home) };
     let is_genuine = home.is_at(folder, identity.is_exchanging)?;
     if home.folder == folder || is_same_folder(&home.folder, folder) {
-        return Ok(if is_genuine { Standing::Home } else { Standing::PutBack });
+        return Ok(if is_genuine { Provenance::Home } else { Provenance::PutBack });
     }
     // Somebody else may have moved in there.
     let other = Identity::load(&home.folder).ok().flatten().filter(|other| other.is_same_member(identity));
     let Some(other) = other else {
-        return Ok(if is_genuine { Standing::Moved(home.folder.clone()) } else { Standing::PutBack });
+        return Ok(if is_genuine { Provenance::Moved(home.folder.clone()) } else { Provenance::PutBack });
     };
     // Where the original was moved away and a copy put in its place, the copy is there and not here.
     let is_other_genuine =
         other.home.as_ref().is_none_or(|there| there.is_at(&home.folder, other.is_exchanging).unwrap_or(true));
     Ok(match is_genuine && !is_other_genuine {
-        true => Standing::Moved(home.folder.clone()),
-        false => Standing::Copy(home.folder.clone()),
+        true => Provenance::Moved(home.folder.clone()),
+        false => Provenance::Copy(home.folder.clone()),
     })
 }
 
@@ -148,7 +148,7 @@ mod tests {
     use crate::start;
     use cluster_engine::Time;
 
-    fn look_at(folder: &Path) -> Standing {
+    fn look_at(folder: &Path) -> Provenance {
         let folder = folder.canonicalize().expect("there");
         look(&folder, &Identity::load(&folder).expect("loaded").expect("a node")).expect("looked")
     }
@@ -174,37 +174,37 @@ mod tests {
         let (first, moved, copied, backup) = (path("first"), path("moved"), path("copied"), path("backup"));
         let folders = Folders::make(&first).expect("made");
         start::form(&folders, "n1", "CL", "127.0.0.1:1", Vec::new(), Time(1)).expect("formed");
-        assert_eq!(look_at(&first), Standing::Home);
+        assert_eq!(look_at(&first), Provenance::Home);
         begin_life(&first);
-        assert_eq!(look_at(&first), Standing::Home);
+        assert_eq!(look_at(&first), Provenance::Home);
         std::os::unix::fs::symlink(&first, path("link")).expect("linked");
         assert_eq!(
             look(&path("link"), &Identity::load(&first).expect("read").expect("a node")).expect("looked"),
-            Standing::Home
+            Provenance::Home
         );
 
         copy(&first, &copied);
-        assert_eq!(look_at(&copied), Standing::Copy(first.clone()));
-        assert_eq!(look_at(&first), Standing::Home);
+        assert_eq!(look_at(&copied), Provenance::Copy(first.clone()));
+        assert_eq!(look_at(&first), Provenance::Home);
 
         fs::rename(&first, &moved).expect("moved");
-        assert_eq!(look_at(&moved), Standing::Moved(first.clone()));
-        assert_eq!(look_at(&copied), Standing::PutBack, "the original is not where it was");
+        assert_eq!(look_at(&moved), Provenance::Moved(first.clone()));
+        assert_eq!(look_at(&copied), Provenance::PutBack, "the original is not where it was");
         // A copy in the place of the original does not make the original a copy.
         copy(&moved, &first);
-        assert_eq!((look_at(&moved), look_at(&first)), (Standing::Moved(first.clone()), Standing::PutBack));
+        assert_eq!((look_at(&moved), look_at(&first)), (Provenance::Moved(first.clone()), Provenance::PutBack));
         fs::remove_dir_all(&first).expect("removed");
         begin_life(&moved);
-        assert_eq!(look_at(&moved), Standing::Home);
+        assert_eq!(look_at(&moved), Provenance::Home);
 
         // A backup of an earlier life, over the present files and in the place of the folder.
         copy(&moved, &backup);
         begin_life(&moved);
         copy(&backup, &moved);
-        assert_eq!(look_at(&moved), Standing::PutBack);
+        assert_eq!(look_at(&moved), Provenance::PutBack);
         fs::remove_dir_all(&moved).expect("removed");
         copy(&backup, &moved);
-        assert_eq!(look_at(&moved), Standing::PutBack);
+        assert_eq!(look_at(&moved), Provenance::PutBack);
     }
 
     #[test]
@@ -216,9 +216,9 @@ mod tests {
         let bytes = fs::read(&data).expect("read");
         fs::remove_file(&data).expect("removed");
         fs::write(&data, bytes).expect("written");
-        assert_eq!(look_at(&folders.directory), Standing::PutBack);
+        assert_eq!(look_at(&folders.directory), Provenance::PutBack);
         // A store that is not there at all is told in other words.
         fs::remove_dir_all(&folders.store).expect("removed");
-        assert_eq!(look_at(&folders.directory), Standing::Home);
+        assert_eq!(look_at(&folders.directory), Provenance::Home);
     }
 }

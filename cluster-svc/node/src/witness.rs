@@ -29,7 +29,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use super::log::LogWriter;
 use super::store::{StoreFailure, StoreFile};
 use device::{Claim, Copied, Device, Trouble};
-pub(super) use place::Place;
+pub(super) use place::DeviceSpec;
 
 /// How many wishes of the engine may wait for the device. Beyond it messages are dropped, and anything that cannot be
 /// dropped ends the hosting: a device that is so slow is no witness.
@@ -56,7 +56,7 @@ pub(super) struct Take {
     /// The attempt.
     pub(super) round: u64,
     /// Where it lies.
-    pub(super) place: Place,
+    pub(super) place: DeviceSpec,
     /// Whose it is.
     pub(super) voter: VoterId,
     /// There need not be one yet.
@@ -326,7 +326,7 @@ fn open(setting: &WitnessSetting, session: u64, take: &Take) -> Result<(Open, St
     Ok((Open { session, device, claim, voter: take.voter, file, source, committed }, stored))
 }
 
-fn device_of(shared_dir: &Path, storage: &StoragePath, place: &Place) -> Result<Device, Trouble> {
+fn device_of(shared_dir: &Path, storage: &StoragePath, place: &DeviceSpec) -> Result<Device, Trouble> {
     // Looking for the folder touches the device already.
     storage.check().map_err(|failure| Trouble::Cut(failure.to_string()))?;
     let folder = place.folder(shared_dir).map_err(Trouble::Store)?;

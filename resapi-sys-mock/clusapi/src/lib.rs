@@ -37,13 +37,13 @@ pub mod resource_type;
 mod signal;
 pub mod thread;
 
-use resapi_sys_mock::export::{Door, Export};
+use resapi_sys_mock::export::{Export, Exports};
 use resapi_sys_mock::guard;
 use resapi_sys_mock::host::HostTable;
 
 /// How every function of this library begins and ends.
-pub(crate) static DOOR: Door =
-    Door { enter: thread::enter, leave: thread::leave, set_last_error: thread::set_last_error };
+pub(crate) static DOOR: Exports =
+    Exports { enter: thread::enter, leave: thread::leave, set_last_error: thread::set_last_error };
 
 /// All functions of the library, and which of them only have a documented error to answer.
 pub fn exports() -> Vec<Export> {

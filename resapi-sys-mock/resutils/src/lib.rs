@@ -33,12 +33,12 @@ pub mod tables;
 pub mod values;
 pub mod workers;
 
-use resapi_sys_mock::export::{Door, Export};
+use resapi_sys_mock::export::{Export, Exports};
 use resapi_sys_mock::guard;
 use resapi_sys_mock::host::HostTable;
 
 /// How every function of this library begins and ends.
-pub(crate) static DOOR: Door = Door { enter, leave, set_last_error };
+pub(crate) static DOOR: Exports = Exports { enter, leave, set_last_error };
 
 fn enter(function: &'static str) -> Result<(), u32> {
     guard::enter(function)?;

@@ -83,7 +83,6 @@ macro_rules! structures {
         $(#[$doc])*
         #[repr(C)]
         #[derive(Clone, Copy, Debug)]
-        #[allow(missing_docs)] // the names are those of the header
         pub struct $name {
             $(pub $field: $type,)*
         }

@@ -33,7 +33,7 @@ pub struct Export {
 
 /// What is particular to one library.
 #[derive(Clone, Copy)]
-pub struct Door {
+pub struct Exports {
     /// May the function work? Called first, with its name.
     pub enter: fn(&'static str) -> Result<(), u32>,
     /// The function is over; called after every `enter` that let it in.
@@ -96,7 +96,7 @@ endings! {
 }
 
 /// Runs the body of an exported function: the only way in and out.
-pub fn run<E: Ending>(name: &'static str, door: &Door, body: impl FnOnce() -> Result<E::Good, u32>) -> E::C {
+pub fn run<E: Ending>(name: &'static str, door: &Exports, body: impl FnOnce() -> Result<E::Good, u32>) -> E::C {
     struct Leave(fn());
     impl Drop for Leave {
         fn drop(&mut self) {
@@ -119,7 +119,7 @@ pub fn run<E: Ending>(name: &'static str, door: &Door, body: impl FnOnce() -> Re
 /// Exports functions and lists them in a table: `exports! { TABLE; fn Name(argument: Type) -> Ending { body } }`.
 ///
 /// `refuses "reason" fn` marks a function that only answers its documented error, `refuses_elsewhere "reason" fn` one that works
-/// among Windows programs only, `notes "what" fn` one that does less than on Windows. The calling crate has a `static DOOR: Door`
+/// among Windows programs only, `notes "what" fn` one that does less than on Windows. The calling crate has a `static DOOR: Exports`
 /// at `crate::DOOR`.
 // `crate` is the calling one on purpose: its door.
 #[allow(clippy::crate_in_macro_def)]

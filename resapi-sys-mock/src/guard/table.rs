@@ -1,6 +1,6 @@
 //! The table of calls that a resource DLL should not make, and the verdict on one call (reference 01.9).
 //!
-//! Pure: names in, verdict out. Where a call is made from is a [`Place`]; how it is told apart is the business of the
+//! Pure: names in, verdict out. Where a call is made from is a [`CallSite`]; how it is told apart is the business of the
 //! monitor. What the table does not name is allowed, the newer forms with another name included.
 
 use crate::codes::control;
@@ -81,7 +81,7 @@ impl EntryPoint {
 
 /// On which thread a call is made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Place {
+pub enum CallSite {
     /// On the thread on which the monitor has called this entry point.
     EntryPoint(EntryPoint),
     /// On a worker made with `ClusWorkerCreate`.
@@ -90,7 +90,7 @@ pub enum Place {
     Other,
 }
 
-impl Place {
+impl CallSite {
     /// The word for the kind of thread.
     pub const fn word(self) -> &'static str {
         match self {
@@ -135,14 +135,14 @@ impl Usage {
         }
     }
 
-    const fn forbids(self, place: Place) -> bool {
+    const fn forbids(self, place: CallSite) -> bool {
         match (self, place) {
-            (Self::DoNotUse, _) | (Self::WorkerThreadOnly, Place::EntryPoint(_)) => true,
-            (Self::SomeEntryPointsOk, Place::EntryPoint(entry)) => matches!(
+            (Self::DoNotUse, _) | (Self::WorkerThreadOnly, CallSite::EntryPoint(_)) => true,
+            (Self::SomeEntryPointsOk, CallSite::EntryPoint(entry)) => matches!(
                 entry,
                 EntryPoint::Open | EntryPoint::Online | EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close
             ),
-            (Self::WorkerThreadOnly | Self::SomeEntryPointsOk, Place::Worker | Place::Other) => false,
+            (Self::WorkerThreadOnly | Self::SomeEntryPointsOk, CallSite::Worker | CallSite::Other) => false,
         }
     }
 }
@@ -158,7 +158,7 @@ pub struct Forbidden {
 
 /// Looks a call at a place up. `None`: allowed. `control` is the code of a control call, 0 for any other; the row of the
 /// code goes before that of the function.
-pub fn verdict(function: &str, control: u32, place: Place) -> Option<Forbidden> {
+pub fn verdict(function: &str, control: u32, place: CallSite) -> Option<Forbidden> {
     let of_code = (control != 0).then(|| code_row(control)).flatten();
     let of_function = || FUNCTIONS.iter().find(|(name, _)| *name == function);
     let (row, usage) = of_code.or_else(of_function)?;

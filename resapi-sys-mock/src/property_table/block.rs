@@ -14,7 +14,7 @@ use crate::property_list::{Format, Value};
 use crate::wide;
 
 /// How a format lies in a block.
-enum Place {
+enum Layout {
     Number16,
     Number32,
     Number64,
@@ -22,14 +22,14 @@ enum Place {
     Bytes,
 }
 
-fn place(format: Format) -> Place {
+fn place(format: Format) -> Layout {
     match format {
-        Format::Word => Place::Number16,
-        Format::Dword | Format::Long | Format::Unknown => Place::Number32,
-        Format::ULargeInteger | Format::LargeInteger | Format::FileTime => Place::Number64,
-        Format::Sz | Format::ExpandSz | Format::ExpandedSz => Place::Text,
+        Format::Word => Layout::Number16,
+        Format::Dword | Format::Long | Format::Unknown => Layout::Number32,
+        Format::ULargeInteger | Format::LargeInteger | Format::FileTime => Layout::Number64,
+        Format::Sz | Format::ExpandSz | Format::ExpandedSz => Layout::Text,
         Format::Binary | Format::MultiSz | Format::SecurityDescriptor | Format::ValueList | Format::PropertyList => {
-            Place::Bytes
+            Layout::Bytes
         }
     }
 }
@@ -44,12 +44,12 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
     // SAFETY: as above; each place is read with the size of its format.
     unsafe {
         match place(item.format) {
-            Place::Number16 => (Value::Word(at.cast::<u16>().read_unaligned()), true),
-            Place::Number32 => {
+            Layout::Number16 => (Value::Word(at.cast::<u16>().read_unaligned()), true),
+            Layout::Number32 => {
                 let number = at.cast::<u32>().read_unaligned();
                 (if item.format == Format::Long { Value::Long(number as i32) } else { Value::Dword(number) }, true)
             }
-            Place::Number64 => {
+            Layout::Number64 => {
                 let number = at.cast::<u64>().read_unaligned();
                 let value = match item.format {
                     Format::LargeInteger => Value::LargeInteger(number as i64),
@@ -58,7 +58,7 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
                 };
                 (value, true)
             }
-            Place::Text => {
+            Layout::Text => {
                 let text = wide::read(at.cast::<*const WCHAR>().read_unaligned());
                 let is_there = text.is_some();
                 let text = text.unwrap_or_default();
@@ -69,7 +69,7 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
                 };
                 (value, is_there)
             }
-            Place::Bytes => {
+            Layout::Bytes => {
                 let pointer = at.cast::<*const u8>().read_unaligned();
                 let length = at.add(size_of::<*const u8>()).cast::<u32>().read_unaligned() as usize;
                 let bytes =
@@ -103,17 +103,17 @@ pub unsafe fn write(item: &Item, block: *mut u8, value: Option<&Value>) -> Resul
     // SAFETY: as above; each place is written with the size of its format.
     unsafe {
         match place(item.format) {
-            Place::Number16 => at.cast::<u16>().write_unaligned(number(2) as u16),
-            Place::Number32 => at.cast::<u32>().write_unaligned(number(4) as u32),
-            Place::Number64 => at.cast::<u64>().write_unaligned(number(8)),
-            Place::Text => {
+            Layout::Number16 => at.cast::<u16>().write_unaligned(number(2) as u16),
+            Layout::Number32 => at.cast::<u32>().write_unaligned(number(4) as u32),
+            Layout::Number64 => at.cast::<u64>().write_unaligned(number(8)),
+            Layout::Text => {
                 let text: LPWSTR = match &bytes {
                     Some(bytes) => memory::text(&wide::text(bytes).unwrap_or_default())?,
                     None => std::ptr::null_mut(),
                 };
                 at.cast::<LPWSTR>().write_unaligned(text);
             }
-            Place::Bytes => {
+            Layout::Bytes => {
                 let (pointer, length) = match &bytes {
                     Some(bytes) if !bytes.is_empty() => (memory::bytes(bytes)?, bytes.len() as u32),
                     _ => (std::ptr::null_mut(), 0),
@@ -147,7 +147,7 @@ pub unsafe fn duplicate(table: &Table, to: *mut u8, from: *const u8) -> Result<(
 /// are shared with `other`, and are not used any more.
 pub unsafe fn release(table: &Table, block: *mut u8, other: *const u8) {
     for item in &table.items {
-        if !matches!(place(item.format), Place::Text | Place::Bytes) {
+        if !matches!(place(item.format), Layout::Text | Layout::Bytes) {
             continue;
         }
         // SAFETY: the caller promised blocks that reach to this offset and beyond.

@@ -1,6 +1,6 @@
 //! The one door from the monitor into a library: every entry point of every resource passes here.
 //!
-//! A [`Door`] stands for one resource type whose table was accepted. It knows which version of the interface the type
+//! A [`LoadedType`] stands for one resource type whose table was accepted. It knows which version of the interface the type
 //! speaks and hides the difference. What a library answers is checked before anybody sees it: a NULL instance is a refusal, a
 //! length beyond the buffer is a lie. Nothing here catches a crash; a fault of foreign code ends the monitor by design.
 //!
@@ -63,7 +63,7 @@ unsafe impl Sync for Resid {}
 
 /// One resource type of one library, ready to be called.
 #[derive(Debug)]
-pub(crate) struct Door {
+pub(crate) struct LoadedType {
     /// The exact type name.
     pub(crate) type_name: String,
     /// The registered name of the library.
@@ -126,7 +126,7 @@ enum TypeControl {
 /// Why the presence of a required slot is certain in each call.
 const CHECKED: &str = "a table without this slot is not accepted";
 
-impl Door {
+impl LoadedType {
     /// Accepts a table, or says which rule it breaks.
     ///
     /// # Safety

@@ -14,7 +14,7 @@ use resapi_sys_mock::codes::win32::{ERROR_CALL_NOT_IMPLEMENTED, ERROR_SUCCESS};
 use resapi_sys_mock::{log_event, wide};
 
 use super::callbacks;
-use super::door::{self, Door};
+use super::door::{self, LoadedType};
 use super::provider::Startup;
 use crate::protocol::{Inspected, InspectedType, Negotiated};
 
@@ -58,7 +58,7 @@ fn type_of(dll: &Arc<str>, startup: Startup, name: &str) -> InspectedType {
     let (min, max) = (CLRES_VERSION_V1_00, CLRES_VERSION_V4_00);
     let (_, table) = call(dll, startup, name, min, max);
     // SAFETY: Startup promised a static table by answering success; NULL is allowed.
-    let door = unsafe { Door::accept(name, Arc::clone(dll), table, min, max) };
+    let door = unsafe { LoadedType::accept(name, Arc::clone(dll), table, min, max) };
     let (is_quorum_capable, table_fault) = match door {
         Ok(door) => (door.is_quorum_capable(), None),
         Err(fault) => (false, Some(fault)),

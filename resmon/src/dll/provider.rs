@@ -16,7 +16,7 @@ use resapi_sys_mock::codes::win32::{ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_REVIS
 use resapi_sys_mock::host::HostTable;
 use resapi_sys_mock::{log_event, wide};
 
-use super::door::{self, Door};
+use super::door::{self, LoadedType};
 use super::library::{ERROR_BAD_EXE_FORMAT, Source};
 use super::{callbacks, host, inspect, library};
 use crate::call_guard;
@@ -63,14 +63,14 @@ pub(crate) struct Providers {
 
 #[derive(Debug, Default)]
 struct Known {
-    libraries: BTreeMap<String, Place<Startup>>,
+    libraries: BTreeMap<String, Slot<Startup>>,
     /// Which files they were loaded from.
     files: BTreeMap<String, Source>,
-    types: BTreeMap<TypeSpec, Place<Arc<Door>>>,
+    types: BTreeMap<TypeSpec, Slot<Arc<LoadedType>>>,
 }
 
 #[derive(Clone, Debug)]
-enum Place<T> {
+enum Slot<T> {
     /// A thread is at it.
     Loading,
     Ready(T),
@@ -85,7 +85,7 @@ impl Providers {
     ///
     /// # Errors
     /// Those of [`library::load`]; what Startup answered; 193 for a table that breaks the rules.
-    pub(crate) fn door(&self, spec: &TypeSpec) -> Result<Arc<Door>, LoadError> {
+    pub(crate) fn door(&self, spec: &TypeSpec) -> Result<Arc<LoadedType>, LoadError> {
         self.once(
             spec,
             |known| &mut known.types,
@@ -106,7 +106,7 @@ impl Providers {
         let is_ours = |spec: &TypeSpec| spec.dll_name == dll_name;
         if loaded.is_same(&present) {
             *loaded = present;
-        } else if !types.iter().any(|(spec, place)| is_ours(spec) && matches!(place, Place::Loading)) {
+        } else if !types.iter().any(|(spec, place)| is_ours(spec) && matches!(place, Slot::Loading)) {
             files.remove(dll_name);
             libraries.remove(dll_name);
             types.retain(|spec, _| !is_ours(spec));
@@ -151,23 +151,23 @@ impl Providers {
     fn once<K: Clone + Ord, T: Clone>(
         &self,
         key: &K,
-        places: impl Fn(&mut Known) -> &mut BTreeMap<K, Place<T>>,
+        places: impl Fn(&mut Known) -> &mut BTreeMap<K, Slot<T>>,
         make: impl FnOnce() -> Result<T, LoadError>,
     ) -> Result<T, LoadError> {
         let mut known = lock(&self.known);
         loop {
             match places(&mut known).get(key) {
-                Some(Place::Ready(thing)) => return Ok(thing.clone()),
-                Some(Place::Loading) => known = self.loaded.wait(known).unwrap_or_else(PoisonError::into_inner),
+                Some(Slot::Ready(thing)) => return Ok(thing.clone()),
+                Some(Slot::Loading) => known = self.loaded.wait(known).unwrap_or_else(PoisonError::into_inner),
                 None => break,
             }
         }
-        places(&mut known).insert(key.clone(), Place::Loading);
+        places(&mut known).insert(key.clone(), Slot::Loading);
         drop(known);
         let made = make();
         let mut known = lock(&self.known);
         match &made {
-            Ok(thing) => places(&mut known).insert(key.clone(), Place::Ready(thing.clone())),
+            Ok(thing) => places(&mut known).insert(key.clone(), Slot::Ready(thing.clone())),
             Err(_) => places(&mut known).remove(key),
         };
         self.loaded.notify_all();
@@ -184,12 +184,12 @@ fn bind_built_in(built_in: BuiltIn) -> Result<Startup, LoadError> {
 }
 
 /// Starts a type that is linked into this program, on the thread that goes on to open a resource of it.
-pub(crate) fn start_linked(startup: STARTUP_ROUTINE, spec: &TypeSpec) -> Result<Door, LoadError> {
+pub(crate) fn start_linked(startup: STARTUP_ROUTINE, spec: &TypeSpec) -> Result<LoadedType, LoadError> {
     start(bind_built_in(BuiltIn { dll_names: &[], startup, bind: resapi::door::bind_host })?, spec)
 }
 
 /// Calls Startup or StartupEx for one type and checks the table.
-fn start(startup: Startup, spec: &TypeSpec) -> Result<Door, LoadError> {
+fn start(startup: Startup, spec: &TypeSpec) -> Result<LoadedType, LoadError> {
     let name = wide::units(&spec.name);
     let dll: Arc<str> = spec.dll_name.as_str().into();
     let mut table: *mut CLRES_FUNCTION_TABLE = ptr::null_mut();
@@ -222,8 +222,8 @@ fn start(startup: Startup, spec: &TypeSpec) -> Result<Door, LoadError> {
     }
     call_guard::started(&spec.name, &spec.dll_name);
     // SAFETY: Startup promised a static table by answering success.
-    let door = unsafe { Door::accept(&spec.name, dll, table, min, max) };
-    let versioned = |mut door: Door| {
+    let door = unsafe { LoadedType::accept(&spec.name, dll, table, min, max) };
+    let versioned = |mut door: LoadedType| {
         door.version = startup.version;
         door
     };

@@ -13,7 +13,7 @@ use super::calls::Call;
 use super::hub::{self, Hub};
 use crate::clock::lock;
 use crate::dll::ResourceSide;
-use crate::dll::door::{Door, Resid};
+use crate::dll::door::{LoadedType, Resid};
 use crate::dll::host;
 use crate::instance::said::Said;
 use crate::instance_state::{Attempt, InstanceState, Phase, Step};
@@ -24,7 +24,6 @@ use crate::report::{Exit, Report};
 
 /// What can be asked of a resource. The first number is the generation of the call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "they are the entry points of the interface")]
 pub enum Ask {
     Open(u64),
     Online(u64),
@@ -73,7 +72,6 @@ pub enum Fault {
 
 /// How a resource is opened.
 #[derive(Clone, Debug)]
-#[expect(missing_docs, reason = "they are named for what they are")]
 pub struct Opening {
     pub id: Guid,
     pub name: String,
@@ -124,7 +122,7 @@ pub(super) struct Inner {
 
 /// What exists between Open and Close.
 pub(super) struct Opened {
-    pub(super) door: Arc<Door>,
+    pub(super) door: Arc<LoadedType>,
     pub(super) resid: Resid,
     pub(super) handle: isize,
     pub(super) clock: Option<Arc<Clock>>,

@@ -24,7 +24,7 @@ use resapi_sys_mock::abi::STARTUP_ROUTINE;
 pub use hub::{Hub, Question};
 pub use instance::{Ask, Fault, Instance, Opening, Told};
 
-use crate::dll::door::Door;
+use crate::dll::door::LoadedType;
 use crate::dll::provider::{self, LoadError, Providers};
 use crate::protocol::TypeSpec;
 
@@ -67,7 +67,7 @@ impl Library {
     }
 
     /// The function table, started up on this thread when the type is one of this program.
-    fn door(&self) -> Result<Arc<Door>, LoadError> {
+    fn door(&self) -> Result<Arc<LoadedType>, LoadError> {
         static LOADED: OnceLock<Providers> = OnceLock::new();
         hub::prepare();
         match self.startup {

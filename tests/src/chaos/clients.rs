@@ -25,7 +25,7 @@ const TROUBLE_PAUSE: Duration = Duration::from_millis(100);
 
 /// Where a client asks.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Place {
+enum Endpoint {
     Front,
     Node(String),
 }
@@ -52,11 +52,11 @@ impl Common {
     }
 
     /// The address of a place, as the lab knows it now.
-    fn address(&self, place: &Place) -> Option<String> {
+    fn address(&self, place: &Endpoint) -> Option<String> {
         let front = self.front();
         match place {
-            Place::Front => Some(front),
-            Place::Node(name) => {
+            Endpoint::Front => Some(front),
+            Endpoint::Node(name) => {
                 let lab = Rest::with_limit(&front, PATIENCE).get("/lab");
                 let nodes = lab["Nodes"].as_array()?;
                 nodes.iter().find(|node| node["Name"] == *name)?["ApiAddress"].as_str().map(str::to_owned)
@@ -82,11 +82,11 @@ impl Clients {
             number: AtomicU32::new(0),
             is_over: AtomicBool::new(false),
         });
-        let by_rest = nodes.iter().map(|node| (Place::Node(node.clone()), None));
+        let by_rest = nodes.iter().map(|node| (Endpoint::Node(node.clone()), None));
         let others = [
-            (Place::Front, None),
-            (Place::Front, Some(program.to_owned())),
-            (nodes.first().cloned().map_or(Place::Front, Place::Node), Some(program.to_owned())),
+            (Endpoint::Front, None),
+            (Endpoint::Front, Some(program.to_owned())),
+            (nodes.first().cloned().map_or(Endpoint::Front, Endpoint::Node), Some(program.to_owned())),
         ];
         let start = |(place, program)| {
             let client = Client::new(Arc::clone(&common), place, program, Dice::of(dice.below(u32::MAX).into()));
@@ -110,7 +110,7 @@ impl Clients {
 struct Client {
     common: Arc<Common>,
     name: Arc<str>,
-    place: Place,
+    place: Endpoint,
     /// The program in C, for who does not speak REST.
     program: Option<PathBuf>,
     dice: Dice,
@@ -120,10 +120,10 @@ struct Client {
 }
 
 impl Client {
-    fn new(common: Arc<Common>, place: Place, program: Option<PathBuf>, dice: Dice) -> Client {
+    fn new(common: Arc<Common>, place: Endpoint, program: Option<PathBuf>, dice: Dice) -> Client {
         let at = match &place {
-            Place::Front => "front",
-            Place::Node(name) => name,
+            Endpoint::Front => "front",
+            Endpoint::Node(name) => name,
         };
         let name = format!("{at} {}", if program.is_some() { "clusapi" } else { "REST" }).into();
         Client { common, name, place, program, dice, door: None, known: (0, vec![None; NUMBERS as usize]) }

@@ -90,7 +90,7 @@ struct Step {
 
 /// A point of the search.
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Place {
+struct SearchState {
     /// Which of the certain steps are behind it.
     certain: Vec<bool>,
     /// Which of the uncertain ones.
@@ -110,7 +110,7 @@ struct Search {
 /// Whether the history of one register is linearizable. At first the register is empty.
 fn is_linearizable(ops: &[Op]) -> bool {
     let search = Search::of(ops);
-    let mut places = vec![Place {
+    let mut places = vec![SearchState {
         certain: vec![false; search.certain.len()],
         uncertain: vec![false; search.uncertain.len()],
         value: None,
@@ -164,7 +164,7 @@ impl Search {
     }
 
     /// The certain steps that may come next: those that began before any that is left had to be over.
-    fn open(&self, place: &Place) -> (Vec<usize>, u64) {
+    fn open(&self, place: &SearchState) -> (Vec<usize>, u64) {
         let mut latest = u64::MAX;
         let mut open = Vec::new();
         for (at, step) in self.certain.iter().enumerate().filter(|(at, _)| !place.certain[*at]) {
@@ -179,7 +179,7 @@ impl Search {
     }
 
     /// Takes each step that changes nothing and is right here: waiting with it cannot help.
-    fn take_what_fits(&self, place: &mut Place) {
+    fn take_what_fits(&self, place: &mut SearchState) {
         loop {
             let fits = |at: &usize| match self.certain[*at].effect {
                 Effect::Is(value) => value == place.value,
@@ -195,7 +195,7 @@ impl Search {
     }
 
     /// Adds every place that can follow, the most urgent one last.
-    fn go_on(&self, place: &Place, places: &mut Vec<Place>) {
+    fn go_on(&self, place: &SearchState, places: &mut Vec<SearchState>) {
         let (mut open, latest) = self.open(place);
         let is_stuck = open.iter().any(|at| self.certain[*at].effect == Effect::IsNot(place.value));
         if is_stuck {
@@ -216,7 +216,7 @@ impl Search {
 
     /// Somebody was told that what is here is not here, so something came between that nobody else saw. Of those whose
     /// number nobody speaks of, one is as good as the other: the first is taken.
-    fn use_uncertain(&self, place: &Place, latest: u64, places: &mut Vec<Place>) {
+    fn use_uncertain(&self, place: &SearchState, latest: u64, places: &mut Vec<SearchState>) {
         let mut has_plain = [false; 2];
         for (at, step) in self.uncertain.iter().enumerate() {
             let needed = step.effect.needs();

@@ -188,8 +188,8 @@ fn the_engine_and_the_simulator_are_built_of_nothing_that_touches_anything() {
 #[test]
 fn what_has_one_door_is_named_there_only() {
     /// Sign, whole word or part, where it is looked for, where it may be.
-    type Door = (&'static str, &'static [&'static str], &'static [&'static str]);
-    let doors: [Door; 4] = [
+    type Rule = (&'static str, &'static [&'static str], &'static [&'static str]);
+    let doors: [Rule; 4] = [
         ("sled", &[""], &["clusreg/src/store/"]),
         ("libloading", &[""], &["resmon/src/dll/library.rs"]),
         ("Instant::now", &["cluster-svc/node/src/"], &["cluster-svc/node/src/clock.rs"]),

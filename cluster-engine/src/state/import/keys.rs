@@ -3,7 +3,7 @@
 use clusreg::{Batch, Hive, Key, Value};
 
 use super::report::{self, Differences};
-use super::rules::{Place, Rule, holds_objects};
+use super::rules::{KeyRole, Rule, holds_objects};
 use super::{Fate, Import, subkeys};
 use crate::{Guid, Refusal};
 
@@ -18,7 +18,7 @@ impl Import<'_> {
             match self.own(&path) {
                 Some(why) => self.leave(what, why),
                 None => {
-                    self.state.registry(&Batch::at("").delete_tree(path), self.story)?;
+                    self.state.registry(&Batch::at("").delete_tree(path), self.effects)?;
                     self.imported.add(Fate::Changed, what, "deleted".to_owned());
                 }
             }
@@ -44,7 +44,7 @@ impl Import<'_> {
             }
         }
         self.delete_values(&mut edits);
-        self.state.registry(&edits, self.story).map(drop)
+        self.state.registry(&edits, self.effects).map(drop)
     }
 
     /// A key whose subkeys have rules of their own.
@@ -159,7 +159,7 @@ impl Import<'_> {
                 };
             }
         }
-        if place == (Place::Resource { is_new: true }) && from.value("PersistentState").is_none() {
+        if place == (KeyRole::Resource { is_new: true }) && from.value("PersistentState").is_none() {
             // It is wanted when its group is.
             changes = changes.delete_value("PersistentState");
         }

@@ -32,7 +32,7 @@ impl Import<'_> {
             };
             let (looks_alive, is_alive) = (interval("LooksAlivePollInterval"), interval("IsAlivePollInterval"));
             let what = format!("resource type '{name}'");
-            match self.state.create_type(name, &display_name, &dll_name, looks_alive, is_alive, self.story) {
+            match self.state.create_type(name, &display_name, &dll_name, looks_alive, is_alive, self.effects) {
                 Ok(_) => self.imported.add(Fate::Created, what, dll_name),
                 Err(refusal) => self.leave(what, refusal.message),
             }
@@ -59,7 +59,7 @@ impl Import<'_> {
                 known => known,
             };
             let Some(group) = known else {
-                match self.state.create_group(id, &name, group_type, NOBODY, self.story) {
+                match self.state.create_group(id, &name, group_type, NOBODY, self.effects) {
                     Ok(_) => self.made(id, "Groups", what, String::new()),
                     Err(refusal) => self.leave_object(id, what, refusal.message),
                 }
@@ -73,7 +73,7 @@ impl Import<'_> {
             if !self.offer.meet(id, here, "Groups") {
                 self.leave_object(id, what, format!("'{present}' here is another group of the text already"));
             } else if here == id && present != name {
-                let renamed = self.state.rename_group(id, &name, self.story);
+                let renamed = self.state.rename_group(id, &name, self.effects);
                 self.renamed(format!("group '{present}'"), &name, renamed);
             }
         }
@@ -110,7 +110,7 @@ impl Import<'_> {
                 self.leave_object(id, what, "no group of the text has it among its resources");
                 continue;
             };
-            match self.state.create_resource(id, home, &name, &type_name, false, self.story) {
+            match self.state.create_resource(id, home, &name, &type_name, false, self.effects) {
                 Ok(_) => {
                     let group = self.state.groups.get(&home).map(|g| g.config.name.as_str()).unwrap_or_default();
                     let detail = format!("{type_name} in group '{group}'");
@@ -133,7 +133,7 @@ impl Import<'_> {
             return self.leave_object(id, what, format!("'{present}' here is another resource of the text already"));
         }
         if here == id && present != name && !self.state.is_quorum_resource(here) {
-            let renamed = self.state.rename_resource(id, name, self.story);
+            let renamed = self.state.rename_resource(id, name, self.effects);
             self.renamed(format!("resource '{present}'"), name, renamed);
         }
         if home.is_some_and(|home| home != group) {
@@ -226,10 +226,10 @@ impl Import<'_> {
             }
         }
         for (id, _, _, _) in wanted.iter().filter(|(_, _, present, _)| *present != Expression::default()) {
-            self.state.replace_dependencies(*id, Expression::default(), self.story)?;
+            self.state.replace_dependencies(*id, Expression::default(), self.effects)?;
         }
         for (id, what, present, expression) in wanted {
-            self.state.replace_dependencies(id, expression.clone(), self.story)?;
+            self.state.replace_dependencies(id, expression.clone(), self.effects)?;
             if !self.new.contains(&id) {
                 let [old, new] = [present, expression].map(|all| all.display(|id| self.state.resource_name(id)));
                 self.imported.add(Fate::Changed, what, format!("depends on {old} -> {new}"));
@@ -247,7 +247,7 @@ impl Import<'_> {
             if let (Some(group), Some(home)) = (self.state.groups.get_mut(&id), home) {
                 group.owner = home;
             }
-            self.story.touch(id);
+            self.effects.touch(id);
         }
     }
 }

@@ -34,7 +34,7 @@ pub(super) enum Rule {
 
 /// What a key is a part of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum KeyRole {
     Root,
     Node,
     Group {
@@ -58,22 +58,22 @@ pub(super) fn holds_objects(top: &str) -> bool {
 
 impl Import<'_> {
     /// What the key at a path here is a part of.
-    pub(super) fn place(&self, path: &str) -> Place {
+    pub(super) fn place(&self, path: &str) -> KeyRole {
         if path.is_empty() {
-            return Place::Root;
+            return KeyRole::Root;
         }
         let Some((top, name)) = path.split_once('\\').filter(|(_, name)| !name.contains('\\')) else {
-            return Place::Plain;
+            return KeyRole::Plain;
         };
         let is_new = name.parse().is_ok_and(|id: Guid| self.new.contains(&id));
         match () {
-            () if cluster_api::names::same(top, "Nodes") => Place::Node,
-            () if cluster_api::names::same(top, "Groups") => Place::Group { is_new },
-            () if cluster_api::names::same(top, "Resources") => Place::Resource { is_new },
-            () if cluster_api::names::same(top, "ResourceTypes") => Place::Type,
-            () if cluster_api::names::same(top, "Networks") => Place::Network,
-            () if cluster_api::names::same(top, SETS) || cluster_api::names::same(top, "AffinityRules") => Place::Set,
-            () => Place::Plain,
+            () if cluster_api::names::same(top, "Nodes") => KeyRole::Node,
+            () if cluster_api::names::same(top, "Groups") => KeyRole::Group { is_new },
+            () if cluster_api::names::same(top, "Resources") => KeyRole::Resource { is_new },
+            () if cluster_api::names::same(top, "ResourceTypes") => KeyRole::Type,
+            () if cluster_api::names::same(top, "Networks") => KeyRole::Network,
+            () if cluster_api::names::same(top, SETS) || cluster_api::names::same(top, "AffinityRules") => KeyRole::Set,
+            () => KeyRole::Plain,
         }
     }
 
@@ -93,11 +93,11 @@ impl Import<'_> {
     }
 
     /// What becomes of a value; `offered` is `None` when the text has it deleted.
-    pub(super) fn rule(&self, place: Place, name: &str, offered: Option<&Value>) -> Rule {
+    pub(super) fn rule(&self, place: KeyRole, name: &str, offered: Option<&Value>) -> Rule {
         let is = |known: &&str| cluster_api::names::same(known, name);
         match place {
-            Place::Plain => Rule::Take(offered.map(|value| self.offer.value_here(value))),
-            Place::Root => match () {
+            KeyRole::Plain => Rule::Take(offered.map(|value| self.offer.value_here(value))),
+            KeyRole::Root => match () {
                 () if IDENTITY.iter().any(&is) => Rule::Leave("it says which cluster this is"),
                 () if VOTES.iter().any(&is) => Rule::Leave("votes are this cluster's own"),
                 () if HEARTBEATS.iter().any(&is) => {
@@ -108,11 +108,11 @@ impl Import<'_> {
                 }
                 () => self.common(Kind::Cluster, name, offered),
             },
-            Place::Node => match property::find(Kind::Node, name) {
+            KeyRole::Node => match property::find(Kind::Node, name) {
                 Some(property) if !property.read_only && !is(&"NodeWeight") => self.common(Kind::Node, name, offered),
                 Some(_) | None => Rule::Leave("names, addresses and votes of nodes are this cluster's own"),
             },
-            Place::Group { is_new } => match () {
+            KeyRole::Group { is_new } => match () {
                 () if is(&"Contains") => Rule::Ignore,
                 () if is(&"PersistentState") && !is_new => Rule::Leave("what is here is neither started nor stopped"),
                 () if is(&"PreferredOwners") => self.nodes(offered),
@@ -120,7 +120,7 @@ impl Import<'_> {
                 () if is(&PROVIDERS) => Rule::Take(offered.map(|list| self.groups(list))),
                 () => self.common(Kind::Group, name, offered),
             },
-            Place::Resource { is_new } => match () {
+            KeyRole::Resource { is_new } => match () {
                 () if is(&"Type") || is(&"DependencyExpression") || is(&"DependsOn") => Rule::Ignore,
                 // What its library says of itself is asked anew.
                 () if is(&"Characteristics") && !is_new => Rule::Ignore,
@@ -128,13 +128,13 @@ impl Import<'_> {
                 () if is(&"PossibleOwners") => self.nodes(offered),
                 () => self.common(Kind::Resource, name, offered),
             },
-            Place::Type => match () {
+            KeyRole::Type => match () {
                 () if is(&"DllName") => Rule::Leave("a type keeps its library; unregister it first"),
                 () => self.common(Kind::ResourceType, name, offered),
             },
-            Place::Network => self.common(Kind::Network, name, offered),
-            Place::Set if is(&"Groups") || is(&PROVIDERS) => Rule::Take(offered.map(|list| self.groups(list))),
-            Place::Set => Rule::Take(offered.map(|value| self.offer.value_here(value))),
+            KeyRole::Network => self.common(Kind::Network, name, offered),
+            KeyRole::Set if is(&"Groups") || is(&PROVIDERS) => Rule::Take(offered.map(|list| self.groups(list))),
+            KeyRole::Set => Rule::Take(offered.map(|value| self.offer.value_here(value))),
         }
     }
 

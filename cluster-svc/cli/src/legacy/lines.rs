@@ -3,7 +3,7 @@
 
 /// How a line does here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum Compatibility {
     /// It does the same, waits as long, and prints the columns of the real tool where it has any; it is also refused where the real
     /// tool refuses it.
     Same,
@@ -19,15 +19,15 @@ pub struct OldLine {
     /// The same in the present syntax, or the sentence with which it is refused.
     pub present: &'static str,
     /// How it does here.
-    pub standing: Standing,
+    pub standing: Compatibility,
 }
 
 const fn same(line: &'static str, present: &'static str) -> OldLine {
-    OldLine { line, present, standing: Standing::Same }
+    OldLine { line, present, standing: Compatibility::Same }
 }
 
 const fn differs(line: &'static str, present: &'static str, what: &'static str) -> OldLine {
-    OldLine { line, present, standing: Standing::Differs(what) }
+    OldLine { line, present, standing: Compatibility::Differs(what) }
 }
 
 /// Every line.

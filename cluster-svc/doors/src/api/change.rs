@@ -114,7 +114,7 @@ impl Api {
 
     /// Has the nodes agree.
     pub(super) async fn submit(&self, command: Command) -> Result<(), NotDone> {
-        self.door.submit(command).await?;
+        self.backend.submit(command).await?;
         self.proof.renew();
         Ok(())
     }
@@ -123,9 +123,9 @@ impl Api {
     /// whatever happens to this node from here on, so there is no error.
     pub(super) async fn settled(&self, changed: Changed, wait: Option<u32>) -> Accepted {
         if changed == Changed::Setting {
-            return Accepted::at(self.door.applied());
+            return Accepted::at(self.backend.applied());
         }
-        let mut news = self.door.changed();
+        let mut news = self.backend.changed();
         news.borrow_and_update();
         let mut known = Accepted::unseen(changed);
         let end = tokio::time::Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));

@@ -91,7 +91,7 @@ async fn stop(
         return Err(Refusal::new(code::ERROR_CLUSTER_NO_QUORUM, text).into());
     }
     let mut accepted = api.settled(Changed::Setting, None).await;
-    api.door.stop_cluster();
+    api.backend.stop_cluster();
     accepted.pending = true;
     accepted.note = Some("Every group goes offline where it is, then the services of all nodes end.".to_owned());
     Ok(AcceptedAnswer(accepted))

@@ -111,7 +111,7 @@ pub(super) async fn show(State(api): State<Api>, Asked(form): Asked<Form>) -> An
             return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).into());
         }
     };
-    let state = api.door.look().await?.state;
+    let state = api.backend.look().await?.state;
     let about = (state.resources.len() + state.groups.len()) * OBJECT_BYTES;
     let write = move || cluster_config::export(&state).write(format).into_bytes();
     Ok(answer(kind, bulk::make(about, write).await?))
@@ -121,7 +121,7 @@ pub(super) async fn apply(State(api): State<Api>, Asked(how): Asked<How>, reques
     let bytes = read(request, IMPORT_BYTES).await?;
     let refuse = |why: String| Refusal::new(code::ERROR_INVALID_DATA, sentence(&why));
     let turn = bulk::turn().await?;
-    let state = api.door.look().await?.state;
+    let state = api.backend.look().await?.state;
     // A large one takes a while, and heartbeats hang on this thread's neighbours.
     let made = tokio::task::spawn_blocking(move || {
         let _turn = turn;

@@ -80,7 +80,7 @@ impl Proof {
 impl Api {
     /// Waits until this node knows everything that was done before, for so long at most.
     pub(super) async fn catch_up(&self, patience: Duration) -> Freshness {
-        match tokio::time::timeout(patience, self.door.catch_up()).await {
+        match tokio::time::timeout(patience, self.backend.catch_up()).await {
             Ok(true) => {
                 self.proof.renew();
                 Freshness::Current

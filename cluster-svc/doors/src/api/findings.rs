@@ -85,11 +85,11 @@ pub(super) async fn list(
     hop: Hop,
     uri: Uri,
 ) -> Answered<Json<Vec<FindingView>>> {
-    let facts = api.door.facts();
+    let facts = api.backend.facts();
     let mut all: Vec<FindingView> =
-        api.door.findings().iter().map(|found| FindingView::of(&facts.name, found)).collect();
+        api.backend.findings().iter().map(|found| FindingView::of(&facts.name, found)).collect();
     if hop.is_first() {
-        let others = api.door.peers().into_keys().filter(|id| *id != facts.node);
+        let others = api.backend.peers().into_keys().filter(|id| *id != facts.node);
         for other in others {
             if let Ok(answer) = api.forwarder.ask(&api, other, hop, Method::GET, &uri, None).await {
                 all.extend(serde_json::from_value::<Vec<FindingView>>(answer).unwrap_or_default());

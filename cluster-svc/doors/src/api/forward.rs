@@ -159,7 +159,7 @@ impl Forwarder {
         };
         let end = tokio::time::Instant::now() + ADDRESS_PATIENCE;
         let answer = loop {
-            let why = match api.door.peers().get(&to).and_then(|p| p.api_address.clone()) {
+            let why = match api.backend.peers().get(&to).and_then(|p| p.api_address.clone()) {
                 None => "has not told where its API listens".to_owned(),
                 Some(address) => match self.request(&address, &method, uri, body).send().await {
                     Ok(answer) => break answer,

@@ -28,8 +28,8 @@ use cluster_engine::{Refusal, code};
 use futures_util::StreamExt;
 use resapi_sys_mock::access::{self, FILE_HEADER, PROOF_HEADER, WORD_HEADER};
 
+use super::backend::{Backend, Later};
 use super::browser::{self, Links};
-use super::door::{Door, Later};
 use super::refused::Refused;
 use cluster_node::token::Tokens;
 
@@ -90,11 +90,11 @@ pub fn mark(token: &str) -> String {
 }
 
 /// Those whose marks stand in the registry of the cluster behind a door.
-pub fn readers(door: Arc<dyn Door>) -> Readers {
+pub fn readers(backend: Arc<dyn Backend>) -> Readers {
     Arc::new(move |mark| {
-        let door = Arc::clone(&door);
+        let backend = Arc::clone(&backend);
         Box::pin(async move {
-            let Ok(look) = door.look().await else { return false };
+            let Ok(look) = backend.look().await else { return false };
             let marks = look.state.hive.key(READERS_KEY);
             marks.is_some_and(|key| key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&mark)))
         })

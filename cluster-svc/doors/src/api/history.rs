@@ -10,11 +10,11 @@ use cluster_engine::{Level, Notice, Refusal, code};
 use serde::Deserialize;
 
 use super::Api;
-use super::door::{Door, Numbered};
+use super::backend::{Backend, Numbered};
 use super::extract::Asked;
 use super::names::same;
 use super::refused::Answered;
-use super::views::{NoticeView, Place, level_of_word, subject};
+use super::views::{Cursor, NoticeView, level_of_word, subject};
 
 /// Most notices in one answer, and how many are looked through.
 pub(super) const NOTICES: usize = 10_000;
@@ -53,7 +53,7 @@ pub(super) async fn events(State(api): State<Api>, Asked(which): Asked<Which>) -
     }
     let least = which.level.as_deref().map(read_level).transpose()?;
     let after = which.after.as_deref().map(read_place).transpose()?;
-    let node = api.door.facts().name;
+    let node = api.backend.facts().name;
     let fits = |notice: &Notice| {
         least.is_none_or(|least| notice.level >= least)
             && which
@@ -61,7 +61,7 @@ pub(super) async fn events(State(api): State<Api>, Asked(which): Asked<Which>) -
                 .as_ref()
                 .is_none_or(|wanted| notice.subject.as_ref().is_some_and(|s| same(subject(s).1, wanted)))
     };
-    let told = since(&*api.door, after);
+    let told = since(&*api.backend, after);
     let fitting: Vec<&Numbered> = told.iter().filter(|(_, notice)| fits(notice)).collect();
     // After a place the first ones are wanted, to go on from there; otherwise the newest.
     let skipped = if after.is_some() { 0 } else { fitting.len().saturating_sub(limit) };
@@ -71,10 +71,10 @@ pub(super) async fn events(State(api): State<Api>, Asked(which): Asked<Which>) -
 
 /// Everything that is remembered and was told after a place in the log. What only this node saw has no place; it counts as
 /// told where it stands between the others.
-pub(super) fn since(door: &dyn Door, after: Option<Place>) -> Vec<Numbered> {
-    let all = door.history(None, NOTICES);
+pub(super) fn since(backend: &dyn Backend, after: Option<Cursor>) -> Vec<Numbered> {
+    let all = backend.history(None, NOTICES);
     let Some(after) = after else { return all };
-    let known = all.iter().rposition(|(_, n)| n.place.is_some_and(|p| Place(p) <= after));
+    let known = all.iter().rposition(|(_, n)| n.place.is_some_and(|p| Cursor(p) <= after));
     all.into_iter().skip(known.map_or(0, |at| at + 1)).collect()
 }
 
@@ -85,7 +85,7 @@ fn read_level(word: &str) -> Result<Level, Refusal> {
     })
 }
 
-fn read_place(text: &str) -> Result<Place, Refusal> {
+fn read_place(text: &str) -> Result<Cursor, Refusal> {
     text.parse().map_err(|()| {
         let message = format!("'{text}' is no place in the history. Use the Id of an event, such as 120.3.");
         Refusal::new(code::ERROR_INVALID_PARAMETER, message).fact("After", text)
@@ -94,7 +94,7 @@ fn read_place(text: &str) -> Result<Place, Refusal> {
 
 pub(super) async fn log(State(api): State<Api>, Asked(tail): Asked<Tail>) -> Answered<Response> {
     let lines = tail.tail.unwrap_or(LOG_LINES).min(LOG_LINES);
-    let path = api.door.facts().log_path;
+    let path = api.backend.facts().log_path;
     let shown = path.display().to_string();
     let read = tokio::task::spawn_blocking(move || read_end(&path, lines)).await;
     let text = read.map_err(std::io::Error::other).and_then(|r| r).map_err(|e| {

@@ -96,7 +96,7 @@ async fn renew(
         return Err(Refusal::new(code::ERROR_NOT_SUPPORTED, text).fact("DllName", config.dll_name).into());
     }
     let here = async {
-        api.door.renew(config.dll_name.clone());
+        api.backend.renew(config.dll_name.clone());
         let end = Instant::now() + LOADING;
         loop {
             let own = own(&api, Some(&config.name)).await?;
@@ -134,7 +134,7 @@ async fn others(
     if hop.is_passed_on() {
         return Ok(Vec::new());
     }
-    let me = api.door.facts().node;
+    let me = api.backend.facts().node;
     let nodes = move |sight: Sight<'_>| {
         let nodes = sight.state.nodes.values().filter(|node| node.id != me);
         nodes.map(|node| (node.id, node.config.name.clone())).collect::<Vec<_>>()
@@ -151,7 +151,7 @@ async fn others(
 
 /// What this node tells, of one type or of all.
 async fn own(api: &Api, of: Option<&str>) -> Answered<Vec<LibraryView>> {
-    let versions = api.door.libraries().await?;
+    let versions = api.backend.libraries().await?;
     let (mut views, files) = api.see(|sight| views(sight, &versions, of)).await?;
     // A file may have to be read, which takes its time.
     let newest = tokio::task::spawn_blocking(move || {

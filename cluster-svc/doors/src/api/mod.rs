@@ -3,7 +3,7 @@
 //! Everything that the outside sees as JSON is defined here. A request goes through four steps: the *guard* lets only who has
 //! the token of the cluster in, or the cookie of its page; *current* sees to it that the node knows what was done before;
 //! *extract* reads path, query and body and refuses what cannot be meant; the handler turns names into ids and asks the
-//! [`door::Door`] of the node; a *view* or a *refusal* goes back. All this happens on a thread of its own, and an answer that
+//! [`backend::Backend`] of the node; a *view* or a *refusal* goes back. All this happens on a thread of its own, and an answer that
 //! is made from the whole cluster on yet another one: heartbeats hang on the node's.
 //!
 //! | file | what |
@@ -65,15 +65,15 @@ pub use self::browser::{DashboardLink, link};
 pub use self::guard::{Guard, Visitor, readers};
 pub use self::page::{page_router, page_text};
 
+use self::backend::{Backend, Look};
 use self::current::Proof;
-use self::door::{Door, Look};
 pub use self::extract::check_address;
 use self::forward::Forwarder;
 use self::refused::Answered;
 pub use self::registry::IMPORT_BYTES;
 pub use self::secret::RotationView;
 use self::views::Sight;
-use crate::requests::door;
+use crate::requests::backend;
 use crate::server::bulk::{self, Shelf};
 use cluster_node::NodeHandle;
 
@@ -86,9 +86,9 @@ pub fn router(node: NodeHandle, guard: &Guard) -> Router {
 }
 
 /// The API of whatever is behind a door.
-pub fn router_for(door: Arc<dyn Door>, guard: &Guard) -> Router {
+pub fn router_for(backend: Arc<dyn Backend>, guard: &Guard) -> Router {
     let forwarder = Forwarder::new(guard.tokens());
-    let api = Api { door, forwarder, shelf: Shelf::default(), proof: Proof::default() };
+    let api = Api { backend, forwarder, shelf: Shelf::default(), proof: Proof::default() };
     let api = routes::router().layer(Extension(api.clone())).with_state(api);
     guard.around(api.layer(compression()).merge(page_router()))
 }
@@ -105,7 +105,7 @@ fn compression() -> CompressionLayer<impl Predicate> {
 /// What every handler has.
 #[derive(Clone)]
 struct Api {
-    door: Arc<dyn Door>,
+    backend: Arc<dyn Backend>,
     forwarder: Forwarder,
     /// Answers that depend on nothing but the state.
     shelf: Shelf,
@@ -118,15 +118,15 @@ const OBJECT_BYTES: usize = 1024;
 impl Api {
     /// One look at an object or two, on the spot.
     async fn see<R>(&self, look: impl FnOnce(Sight<'_>) -> R) -> Answered<R> {
-        let Look { state, vantage } = self.door.look().await?;
-        let (facts, peers) = (self.door.facts(), self.door.peers());
+        let Look { state, vantage } = self.backend.look().await?;
+        let (facts, peers) = (self.backend.facts(), self.backend.peers());
         Ok(look(Sight { state: &state, vantage: &vantage, facts: &facts, peers: &peers }))
     }
 
     /// Bytes that are made from many objects.
     async fn survey(&self, write: impl FnOnce(Sight<'_>) -> Vec<u8> + Send + 'static) -> Answered<Bytes> {
-        let Look { state, vantage } = self.door.look().await?;
-        let (facts, peers) = (self.door.facts(), self.door.peers());
+        let Look { state, vantage } = self.backend.look().await?;
+        let (facts, peers) = (self.backend.facts(), self.backend.peers());
         let about = (state.resources.len() + state.groups.len() + state.nodes.len()) * OBJECT_BYTES;
         let write = move || write(Sight { state: &state, vantage: &vantage, facts: &facts, peers: &peers });
         Ok(bulk::make(about, write).await?)

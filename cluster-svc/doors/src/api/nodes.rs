@@ -98,11 +98,11 @@ async fn stop(
     Body(Nothing {}): Body<Nothing>,
 ) -> Answered<Response> {
     let node = api.see(move |sight| names::node(sight.state, &name).map(|n| n.id)).await??;
-    if node != api.door.facts().node {
+    if node != api.backend.facts().node {
         return api.forwarder.pass_on(&api, node, hop, axum::http::Method::POST, &uri, None).await;
     }
     let mut accepted = api.settled(Changed::Node(node), None).await;
-    api.door.stop();
+    api.backend.stop();
     accepted.pending = true;
     accepted.note = Some("The Cluster service of this node gives up everything it runs, then ends.".to_owned());
     Ok(AcceptedAnswer(accepted).into_response())

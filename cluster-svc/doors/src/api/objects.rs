@@ -277,7 +277,7 @@ impl Api {
         input: Vec<u8>,
         hop: Hop,
     ) -> Result<(u32, Vec<u8>), Refused> {
-        let node = match control(&*self.door, to, None, code, &input).await? {
+        let node = match control(&*self.backend, to, None, code, &input).await? {
             Controlled::Answered(code, output) => return Ok((code, output)),
             Controlled::Elsewhere(node) => node,
         };

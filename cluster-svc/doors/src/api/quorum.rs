@@ -219,7 +219,7 @@ fn suits(model: Option<Model>, kind: Witness, name: &str) -> Result<(), Refusal>
 /// The whole replicated state in the encoding of the engine's own images (postcard), for a simulation that starts from
 /// this cluster. Read by the same version of Wolfden only; `X-Wolfden-Version` names it.
 pub(super) async fn state(State(api): State<Api>, Asked(Nothing {}): Asked<Nothing>) -> Answered<Response> {
-    let state = api.door.look().await?.state;
+    let state = api.backend.look().await?.state;
     let (version, about) = (state.applied, state.hive.bytes() + state.resources.len() * OBJECT_BYTES);
     let write = move || state.to_bytes();
     let image = api.shelf.share("state", version, about, write).await?;

@@ -11,7 +11,7 @@ use resapi_sys_mock::codes::win32;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::door::Gone;
+use super::backend::Gone;
 
 /// The answer of a handler that can refuse.
 pub type Answered<T> = Result<T, Refused>;

@@ -113,7 +113,7 @@ pub(super) struct Deletion {
 pub(super) async fn show(State(api): State<Api>, uri: Uri, Asked(form): Asked<Form>) -> Answered<Response> {
     let path = path_of(&uri, form.key)?;
     let is_text = is_reg(form.format.as_deref())?;
-    let state = api.door.look().await?.state;
+    let state = api.backend.look().await?.state;
     let key = state.hive.key(&path).ok_or_else(|| missing_key(&path))?;
     if !is_text {
         let about = (key.values().count() + key.subkeys().count()) * VALUE_BYTES;
@@ -183,7 +183,7 @@ async fn import(api: &Api, wait: Option<u32>, text: Batch, exact: bool, is_trial
             .await?;
         return Ok(AcceptedAnswer(tried?));
     }
-    let answer = api.door.submit(Command::Import { text, exact }).await?;
+    let answer = api.backend.submit(Command::Import { text, exact }).await?;
     let accepted = api.settled(Changed::Setting, wait).await;
     Ok(AcceptedAnswer(match answer {
         Answer::Imported(imported) => accepted.with_import(&imported),

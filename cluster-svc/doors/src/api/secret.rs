@@ -86,7 +86,7 @@ async fn take_secret(
     let sealed = BASE64.decode(sealed).map_err(|error| {
         Refusal::new(code::ERROR_INVALID_PARAMETER, format!("Sealed is not in Base64 ({error}); only nodes send this."))
     })?;
-    Ok(api.door.take_next_secret(sealed).await?)
+    Ok(api.backend.take_next_secret(sealed).await?)
 }
 
 async fn rotate_secret(
@@ -123,7 +123,7 @@ async fn rotate_secret(
 
     let next = Secret::draw();
     api.submit(Command::Registry { batch: secrets::announce(&next) }).await?;
-    let giving = Giving { api: &api, uri: &uri, sealed: api.door.seal_secret(&next), leave_out };
+    let giving = Giving { api: &api, uri: &uri, sealed: api.backend.seal_secret(&next), leave_out };
     let given = giving.to_all().await?;
     // Read-only tokens name the former authority, and whoever was evicted may have seen them.
     let batch = secrets::establish(&next).delete_tree(READERS_KEY);
@@ -133,7 +133,7 @@ async fn rotate_secret(
     let end = Instant::now() + USING;
     let mut tokens = guard.tokens();
     let _ = tokio::time::timeout_at(end, tokens.wait_for(|token| token.text != former)).await;
-    let others = members(&api).await?.into_iter().filter(|one| one.id != api.door.facts().node);
+    let others = members(&api).await?.into_iter().filter(|one| one.id != api.backend.facts().node);
     let (with, without): (Vec<Member>, Vec<Member>) = others.partition(|one| given.contains(&one.id));
     let behind = join_all(with.into_iter().map(|one| giving.is_behind(one, end))).await;
     Ok(Json(RotationView {
@@ -209,8 +209,8 @@ impl Giving<'_> {
 
     /// Comes back when it is safe there; otherwise says why not.
     async fn to(&self, node: NodeId) -> Result<(), String> {
-        if node == self.api.door.facts().node {
-            return self.api.door.take_next_secret(self.sealed.clone()).await.map_err(|refusal| refusal.message);
+        if node == self.api.backend.facts().node {
+            return self.api.backend.take_next_secret(self.sealed.clone()).await.map_err(|refusal| refusal.message);
         }
         let body = json!(SealedSecret { sealed: BASE64.encode(&self.sealed) });
         let asked = self.api.forwarder.ask(self.api, node, Hop::first(), Verb::PUT, self.uri, Some(&body));

@@ -54,7 +54,7 @@ pub(super) async fn show(State(api): State<Api>, Asked(which): Asked<Which>, hop
     }
     let mut view = StepsView { steps: own(&api), silent: Vec::new() };
     if !hop.is_passed_on() {
-        let me = api.door.facts().node;
+        let me = api.backend.facts().node;
         let others = move |sight: super::views::Sight<'_>| -> BTreeMap<NodeId, String> {
             let nodes = sight.state.nodes.values().filter(|n| n.id != me);
             nodes.map(|n| (n.id, n.config.name.clone())).collect()
@@ -78,8 +78,8 @@ pub(super) async fn show(State(api): State<Api>, Asked(which): Asked<Which>, hop
 
 /// The steps that this node tells.
 fn own(api: &Api) -> Vec<NoticeView> {
-    let name = api.door.facts().name;
-    let all = api.door.history(None, NOTICES);
+    let name = api.backend.facts().name;
+    let all = api.backend.history(None, NOTICES);
     all.iter().filter(|(_, notice)| notice.step.is_some()).map(|(_, notice)| NoticeView::of(notice, &name)).collect()
 }
 

@@ -19,12 +19,12 @@ use serde::Serialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
+use super::backend::{Gone, Numbered};
 use super::current::Freshness;
-use super::door::{Gone, Numbered};
 use super::extract::{Asked, Nothing};
 use super::history::since;
 use super::refused::Answered;
-use super::views::{NoticeView, Place, Sight, Snapshot};
+use super::views::{Cursor, NoticeView, Sight, Snapshot};
 use super::{Api, OBJECT_BYTES, json};
 
 /// Least time between two snapshots.
@@ -59,14 +59,15 @@ pub(super) async fn listen(
     Asked(Nothing {}): Asked<Nothing>,
     headers: HeaderMap,
 ) -> Answered<Response> {
-    let resume: Option<Place> = headers.get("last-event-id").and_then(|v| v.to_str().ok()).and_then(|v| v.parse().ok());
-    let news = api.door.changed();
-    let mut backlog = if resume.is_some() { since(&*api.door, resume) } else { Vec::new() };
-    let heard = api.door.history(None, 1).last().map(|(number, _)| *number).or(Some(0));
+    let resume: Option<Cursor> =
+        headers.get("last-event-id").and_then(|v| v.to_str().ok()).and_then(|v| v.parse().ok());
+    let news = api.backend.changed();
+    let mut backlog = if resume.is_some() { since(&*api.backend, resume) } else { Vec::new() };
+    let heard = api.backend.history(None, 1).last().map(|(number, _)| *number).or(Some(0));
     backlog.reverse();
     // A snapshot first: if there is nobody to ask, the client hears so as a refusal and not as an empty stream.
     let (first, is_settled) = snapshot(&api).await?;
-    let node = api.door.facts().name.into();
+    let node = api.backend.facts().name.into();
     let listener = Listener {
         api,
         node,
@@ -97,7 +98,7 @@ impl Listener {
                 let view = NoticeView::of(&notice, &self.node);
                 return Some(event("notice", view.id.as_deref(), &view).into());
             }
-            let mut news = self.api.door.history(self.heard, NOTICES_AT_A_TIME);
+            let mut news = self.api.backend.history(self.heard, NOTICES_AT_A_TIME);
             if !news.is_empty() {
                 news.reverse();
                 self.backlog = news;
@@ -133,9 +134,9 @@ impl Listener {
 /// want of a proof that may come any moment.
 async fn snapshot(api: &Api) -> Answered<(Bytes, bool)> {
     let is_stale = api.catch_up(SNAPSHOT_PATIENCE).await != Freshness::Current;
-    let version = *api.door.changed().borrow();
-    let look = api.door.look().await?;
-    let (facts, peers) = (api.door.facts(), api.door.peers());
+    let version = *api.backend.changed().borrow();
+    let look = api.backend.look().await?;
+    let (facts, peers) = (api.backend.facts(), api.backend.peers());
     let is_settled = !is_stale || !look.vantage.quorate;
     let about = (look.state.resources.len() + look.state.groups.len()) * OBJECT_BYTES;
     let subject = if is_stale { "stale snapshot" } else { "snapshot" };

@@ -22,7 +22,7 @@ use cluster_engine::{Guid, NodeId, NotDone, Refusal, code};
 use resapi_sys_mock::wide;
 use resmon::local_registry::LocalRegistry;
 
-use super::door::{Door, Look};
+use super::backend::{Backend, Look};
 use super::{disks, names, objects, properties};
 
 /// How long a control waits for a resource that was just created to be opened by its monitor.
@@ -93,13 +93,13 @@ pub enum Controlled {
 /// # Errors
 /// That the object is not there, a node is down, or a change was refused or its outcome not known.
 pub async fn control(
-    door: &dyn Door,
+    backend: &dyn Backend,
     to: &Object,
     host: Option<NodeId>,
     code: u32,
     input: &[u8],
 ) -> Result<Controlled, NotDone> {
-    let look = door.look().await?;
+    let look = backend.look().await?;
     look.state.name_of(to)?;
     if object(code) != object_number(to.kind()) {
         return Ok(nothing(code::ERROR_INVALID_FUNCTION));
@@ -107,16 +107,16 @@ pub async fn control(
     let of_library = match (route(code), to) {
         (Route::Notification | Route::Nobody, _) => return Ok(nothing(code::ERROR_INVALID_FUNCTION)),
         (Route::Library(fallback), Object::Resource(id)) => {
-            of_resource(door, &look.state, *id, host, (code, fallback), input).await?
+            of_resource(backend, &look.state, *id, host, (code, fallback), input).await?
         }
         (Route::Library(fallback), Object::ResourceType(name)) => {
-            of_type(door, &look.state, name, host, (code, fallback), input).await?
+            of_type(backend, &look.state, name, host, (code, fallback), input).await?
         }
         (Route::Library(_) | Route::Service, _) => None,
     };
     match of_library {
         Some(told) => Ok(told),
-        None => of_service(door, &look, to, code, input).await,
+        None => of_service(backend, &look, to, code, input).await,
     }
 }
 
@@ -139,7 +139,7 @@ fn owner(state: &ClusterState, id: Guid, host: Option<NodeId>) -> Result<NodeId,
 
 /// `None`: nobody there has processed it.
 async fn of_resource(
-    door: &dyn Door,
+    backend: &dyn Backend,
     state: &ClusterState,
     id: Guid,
     host: Option<NodeId>,
@@ -149,13 +149,13 @@ async fn of_resource(
     // Common properties do not need the library.
     let is_needed = fallback != Fallback::Service;
     let owner = owner(state, id, host)?;
-    if owner != door.facts().node {
+    if owner != backend.facts().node {
         let is_up = state.nodes.get(&owner).is_some_and(|node| node.state == NodeState::Up);
         return Ok((is_up || is_needed).then_some(Controlled::Elsewhere(owner)));
     }
     let end = tokio::time::Instant::now() + OPEN_PATIENCE;
     loop {
-        match door.control(id, code, input.to_vec()).await {
+        match backend.control(id, code, input.to_vec()).await {
             // The formats of what is stored are known without the library; nothing else of this kind is.
             Ok((code::ERROR_INVALID_FUNCTION, output))
                 if fallback == Fallback::None && operation(code) != operation::GET_PRIVATE_FMTS =>
@@ -185,19 +185,19 @@ fn is_not_open(told: &NotDone) -> bool {
 
 /// `None`: nobody there has processed it.
 async fn of_type(
-    door: &dyn Door,
+    backend: &dyn Backend,
     state: &ClusterState,
     name: &str,
     host: Option<NodeId>,
     (code, fallback): (u32, Fallback),
     input: &[u8],
 ) -> Result<Option<Controlled>, NotDone> {
-    if let Some(host) = host.filter(|host| *host != door.facts().node) {
+    if let Some(host) = host.filter(|host| *host != backend.facts().node) {
         return Ok(Some(Controlled::Elsewhere(host)));
     }
     let known = state.find_type(name)?;
     let (name, library) = (known.config.name.clone(), known.config.dll_name.clone());
-    match door.type_control(name, library, code, input.to_vec()).await {
+    match backend.type_control(name, library, code, input.to_vec()).await {
         Ok((code::ERROR_INVALID_FUNCTION, _)) => Ok(None),
         // A library that is not here, or one of Windows where none can run: what is stored is told, and the class is not known.
         Ok((ERROR_MOD_NOT_FOUND, _)) if is_stored(operation(code)) => Ok(None),
@@ -237,20 +237,26 @@ fn is_quorum_lost(state: &ClusterState, without: &str) -> Result<u32, u32> {
 }
 
 /// The service's own processing.
-async fn of_service(door: &dyn Door, look: &Look, to: &Object, code: u32, input: &[u8]) -> Result<Controlled, NotDone> {
+async fn of_service(
+    backend: &dyn Backend,
+    look: &Look,
+    to: &Object,
+    code: u32,
+    input: &[u8],
+) -> Result<Controlled, NotDone> {
     if let Object::Resource(id) = to {
         match code {
             CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT
             | CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT_32BIT
             | CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT_64BIT => {
                 return match owner(&look.state, *id, None)? {
-                    owner if owner == door.facts().node => add_checkpoint(door, *id, input).await.map(nothing),
+                    owner if owner == backend.facts().node => add_checkpoint(backend, *id, input).await.map(nothing),
                     owner => Ok(Controlled::Elsewhere(owner)),
                 };
             }
             CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT => {
                 let Some(key) = key_of(input) else { return Ok(nothing(code::ERROR_INVALID_PARAMETER)) };
-                door.submit(Command::DeleteCheckpoint { resource: *id, key }).await?;
+                backend.submit(Command::DeleteCheckpoint { resource: *id, key }).await?;
                 return Ok(nothing(code::ERROR_SUCCESS));
             }
             CLUSCTL_RESOURCE_ADD_CRYPTO_CHECKPOINT | CLUSCTL_RESOURCE_ADD_CRYPTO_CHECKPOINT_EX => {
@@ -261,7 +267,7 @@ async fn of_service(door: &dyn Door, look: &Look, to: &Object, code: u32, input:
         }
     }
     if let Object::ResourceType(name) = to
-        && let Some(free) = disks::control(door, &look.state, name, code).await?
+        && let Some(free) = disks::control(backend, &look.state, name, code).await?
     {
         return Ok(Controlled::Answered(code::ERROR_SUCCESS, free));
     }
@@ -273,7 +279,7 @@ async fn of_service(door: &dyn Door, look: &Look, to: &Object, code: u32, input:
     }
     let operation = operation(code);
     if properties::changes(operation) {
-        return properties::change(door, to, operation, input).await.map(nothing);
+        return properties::change(backend, to, operation, input).await.map(nothing);
     }
     Ok(match read(look, to, operation) {
         Ok(Some(output)) => Controlled::Answered(code::ERROR_SUCCESS, output),
@@ -361,16 +367,16 @@ fn key_of(input: &[u8]) -> Option<String> {
 }
 
 /// Keeps what a key of this node's registry has now; from then on the monitor takes and restores it (`resmon::checkpoints`).
-async fn add_checkpoint(door: &dyn Door, resource: Guid, input: &[u8]) -> Result<u32, NotDone> {
+async fn add_checkpoint(backend: &dyn Backend, resource: Guid, input: &[u8]) -> Result<u32, NotDone> {
     let Some(key) = key_of(input) else { return Ok(code::ERROR_INVALID_PARAMETER) };
-    let (wanted, directory) = (key.clone(), directory_of(&door.facts().log_path));
+    let (wanted, directory) = (key.clone(), directory_of(&backend.facts().log_path));
     let taken = tokio::task::spawn_blocking(move || LocalRegistry::of_node(&directory).take(&wanted)).await;
     let content = match taken {
         Ok(Ok(Some(content))) => content,
         Ok(Ok(None)) => return Ok(code::ERROR_FILE_NOT_FOUND),
         Ok(Err(_)) | Err(_) => return Ok(code::ERROR_GEN_FAILURE),
     };
-    door.submit(Command::AddCheckpoint { resource, key, content }).await?;
+    backend.submit(Command::AddCheckpoint { resource, key, content }).await?;
     Ok(code::ERROR_SUCCESS)
 }
 

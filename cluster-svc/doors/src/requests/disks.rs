@@ -11,7 +11,7 @@ use cluster_engine::state::ClusterState;
 use cluster_engine::{NotDone, code};
 use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
 
-use super::door::Door;
+use super::backend::Backend;
 use super::names;
 
 /// The type whose resources are disks of this kind.
@@ -19,7 +19,7 @@ const PHYSICAL_DISK: &str = "Physical Disk";
 
 /// The answer to a code of this type; `None` when it is another one, or the type has nothing to do with storage.
 pub(super) async fn control(
-    door: &dyn Door,
+    backend: &dyn Backend,
     state: &ClusterState,
     type_name: &str,
     code: u32,
@@ -30,7 +30,7 @@ pub(super) async fn control(
     }
     let known = state.find_type(type_name)?;
     let (name, library) = (known.config.name.clone(), known.config.dll_name.clone());
-    let (told, class) = door.type_control(name, library, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, Vec::new()).await?;
+    let (told, class) = backend.type_control(name, library, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, Vec::new()).await?;
     if told != code::ERROR_SUCCESS || !class.starts_with(&CLUS_RESCLASS_STORAGE.to_le_bytes()) {
         return Ok(None);
     }
@@ -40,7 +40,7 @@ pub(super) async fn control(
         let number = |name| state.hive.dword(&key, name).unwrap_or(0);
         (state.hive.sz(&key, "DiskPath").unwrap_or_default(), number("Signature"), number("DiskSignature"))
     });
-    let (settings, shared_dir) = (settings.collect::<Vec<_>>(), door.shared_dir());
+    let (settings, shared_dir) = (settings.collect::<Vec<_>>(), backend.shared_dir());
     let look = move || {
         // What is not set, or is not there, uses no disk.
         let folder = |(path, first, second): &(String, u32, u32)| {

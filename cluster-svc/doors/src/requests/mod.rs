@@ -5,7 +5,7 @@
 //!
 //! | file | what it answers |
 //! |---|---|
-//! | `door` | what is needed of a node; `node_door` is that of a real one |
+//! | `door` | what is needed of a node; `node_backend` is that of a real one |
 //! | `objects` | finding, looking at and listing objects |
 //! | `orders` | changes |
 //! | `registry` | the cluster registry |
@@ -15,11 +15,11 @@
 //! | `witness` | whether a resource can be the witness |
 //! | `news` | notifications |
 
+pub mod backend;
 pub mod control;
 mod disks;
-pub mod door;
 mod news;
-mod node_door;
+mod node_backend;
 mod objects;
 pub(crate) mod orders;
 pub(crate) mod properties;
@@ -34,8 +34,8 @@ use cluster_engine::state::{ClusterState, NodeState, Object};
 use cluster_engine::{NodeId, NotDone, Refusal, code};
 use cluster_view::names;
 
+use self::backend::Backend;
 use self::control::Controlled;
-use self::door::Door;
 use self::news::Newsroom;
 
 /// How many bytes an object of the cluster makes in an answer, about.
@@ -48,25 +48,25 @@ const ADDRESS_RETRY: Duration = Duration::from_millis(50);
 /// Answers for one node.
 #[derive(Clone)]
 pub struct Requests {
-    door: Arc<dyn Door>,
+    backend: Arc<dyn Backend>,
     newsroom: Arc<Newsroom>,
 }
 
 impl Requests {
     /// For the node behind this door.
-    pub fn new(door: Arc<dyn Door>) -> Requests {
-        Requests { newsroom: Newsroom::new(Arc::clone(&door)), door }
+    pub fn new(backend: Arc<dyn Backend>) -> Requests {
+        Requests { newsroom: Newsroom::new(Arc::clone(&backend)), backend }
     }
 
     /// The node.
-    pub(crate) fn door(&self) -> &dyn Door {
-        &*self.door
+    pub(crate) fn backend(&self) -> &dyn Backend {
+        &*self.backend
     }
 
     /// The answer to anything.
     pub async fn answer(&self, ask: Ask) -> Told {
-        let door = self.door();
-        if !ask.only_reads() && !door.catch_up().await {
+        let backend = self.backend();
+        if !ask.only_reads() && !backend.catch_up().await {
             let text =
                 "This node has no contact with a majority of the cluster. Nothing was changed; ask another node.";
             return refused(Refusal::new(code::ERROR_CLUSTER_NO_QUORUM, text));
@@ -74,12 +74,12 @@ impl Requests {
         let told = match ask {
             Ask::Cluster => self.cluster().await.map_err(NotDone::from),
             Ask::Nodes => self.nodes().await.map_err(NotDone::from),
-            Ask::Order { order, reason } => orders::carry_out(door, order, &reason).await,
-            Ask::Control { to, host, code, input } => control_of(door, &to, host, code, &input).await,
-            Ask::Change { base, commands } => registry::change(door, base, commands).await,
+            Ask::Order { order, reason } => orders::carry_out(backend, order, &reason).await,
+            Ask::Control { to, host, code, input } => control_of(backend, &to, host, code, &input).await,
+            Ask::Change { base, commands } => registry::change(backend, base, commands).await,
             Ask::Crypt { of, key, action, data } => self.crypt(&of, &key, action, &data).await.map_err(NotDone::from),
             Ask::Watch { after, wait_ms } => Ok(Told::News(self.newsroom.watch(after, wait_ms).await)),
-            other => match door.look().await {
+            other => match backend.look().await {
                 Ok(look) => read(&look.state, other).map_err(NotDone::from),
                 Err(gone) => Err(gone.into()),
             },
@@ -91,7 +91,7 @@ impl Requests {
     }
 
     async fn cluster(&self) -> Result<Told, Refusal> {
-        let (look, facts) = (self.door.look().await?, self.door.facts());
+        let (look, facts) = (self.backend.look().await?, self.backend.facts());
         Ok(Told::Cluster(rpc::Cluster {
             name: look.state.config.name.clone(),
             id: look.state.config.id.to_string(),
@@ -103,21 +103,21 @@ impl Requests {
     }
 
     async fn nodes(&self) -> Result<Told, Refusal> {
-        let (look, me) = (self.door.look().await?, self.door.facts().node);
+        let (look, me) = (self.backend.look().await?, self.backend.facts().node);
         let mut all: Vec<NodeAddress> =
-            look.state.nodes.keys().filter_map(|id| address(self.door(), &look.state, *id)).collect();
+            look.state.nodes.keys().filter_map(|id| address(self.backend(), &look.state, *id)).collect();
         // The node that was asked comes first: it answers.
         all.sort_by_key(|node| (node.id != me.0, !node.is_up, node.id));
         Ok(Told::Nodes(all))
     }
 
     async fn crypt(&self, of: &rpc::Id, key: &str, action: Crypt, data: &[u8]) -> Result<Told, Refusal> {
-        let (look, object) = (self.door.look().await?, object_of(of)?);
+        let (look, object) = (self.backend.look().await?, object_of(of)?);
         look.state.name_of(&object)?;
         let Object::Resource(resource) = object else {
             return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, "Only resources have keys."));
         };
-        let vault = self.door.vault();
+        let vault = self.backend.vault();
         let done = match action {
             Crypt::Encrypt => Some(vault.lock(resource, key, data)),
             Crypt::Decrypt => vault.unlock(resource, key, data),
@@ -128,16 +128,16 @@ impl Requests {
 }
 
 async fn control_of(
-    door: &dyn Door,
+    backend: &dyn Backend,
     to: &rpc::Id,
     host: Option<u32>,
     code: u32,
     input: &[u8],
 ) -> Result<Told, NotDone> {
     let object = object_of(to)?;
-    Ok(match control::control(door, &object, host.map(NodeId), code, input).await? {
+    Ok(match control::control(backend, &object, host.map(NodeId), code, input).await? {
         Controlled::Answered(code, output) => Told::Controlled { code, output },
-        Controlled::Elsewhere(node) => Told::Elsewhere(address_of(door, node).await?),
+        Controlled::Elsewhere(node) => Told::Elsewhere(address_of(backend, node).await?),
     })
 }
 
@@ -210,19 +210,19 @@ pub(crate) fn size(state: &ClusterState, ask: &Ask) -> usize {
 }
 
 /// Where a node is, as far as it has told.
-fn address(door: &dyn Door, state: &ClusterState, id: NodeId) -> Option<NodeAddress> {
+fn address(backend: &dyn Backend, state: &ClusterState, id: NodeId) -> Option<NodeAddress> {
     let node = state.nodes.get(&id)?;
-    let url = door.peers().remove(&id).and_then(|peer| peer.api_address).unwrap_or_default();
+    let url = backend.peers().remove(&id).and_then(|peer| peer.api_address).unwrap_or_default();
     let address = url.strip_prefix("http://").unwrap_or(&url).to_owned();
     Some(NodeAddress { name: node.config.name.clone(), id: id.0, address, is_up: node.state == NodeState::Up })
 }
 
 /// Where a node is, for a question that only it can answer.
-async fn address_of(door: &dyn Door, node: NodeId) -> Result<NodeAddress, Refusal> {
+async fn address_of(backend: &dyn Backend, node: NodeId) -> Result<NodeAddress, Refusal> {
     let end = tokio::time::Instant::now() + ADDRESS_PATIENCE;
     loop {
-        let state = door.look().await?.state;
-        let found = address(door, &state, node).filter(|found| found.is_up);
+        let state = backend.look().await?.state;
+        let found = address(backend, &state, node).filter(|found| found.is_up);
         match found {
             Some(found) if !found.address.is_empty() => return Ok(found),
             Some(_) if tokio::time::Instant::now() < end => tokio::time::sleep(ADDRESS_RETRY).await,

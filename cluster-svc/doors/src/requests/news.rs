@@ -8,12 +8,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use clusreg::{Difference, Hive};
-use cluster_api::rpc::{Event, KeyChange, Kind, MAX_WATCH_MS, News, Object, Place, RegCommand, RegValue, object_type};
+use cluster_api::rpc::{
+    Event, KeyChange, Kind, MAX_WATCH_MS, News, NewsItem, Object, RegCommand, RegValue, object_type,
+};
 use cluster_engine::state::{Delta, Object as Known, Update};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
 
-use super::door::Door;
+use super::backend::Backend;
 use super::objects;
 use super::registry::value_of;
 
@@ -26,7 +28,7 @@ const IDLE_LIMIT: Duration = Duration::from_secs(60);
 
 /// The row of news of one node.
 pub(super) struct Newsroom {
-    door: Arc<dyn Door>,
+    backend: Arc<dyn Backend>,
     shelf: Mutex<Shelf>,
     /// The number of the newest place.
     newest: watch::Sender<u64>,
@@ -34,15 +36,15 @@ pub(super) struct Newsroom {
 
 #[derive(Default)]
 struct Shelf {
-    places: VecDeque<(u64, Place)>,
+    places: VecDeque<(u64, NewsItem)>,
     newest: u64,
     is_watching: bool,
     asked_at: Option<tokio::time::Instant>,
 }
 
 impl Newsroom {
-    pub(super) fn new(door: Arc<dyn Door>) -> Arc<Newsroom> {
-        Arc::new(Newsroom { door, shelf: Mutex::default(), newest: watch::channel(0).0 })
+    pub(super) fn new(backend: Arc<dyn Backend>) -> Arc<Newsroom> {
+        Arc::new(Newsroom { backend, shelf: Mutex::default(), newest: watch::channel(0).0 })
     }
 
     fn shelf(&self) -> MutexGuard<'_, Shelf> {
@@ -76,7 +78,7 @@ impl Newsroom {
         let was_watching = std::mem::replace(&mut shelf.is_watching, true);
         if !was_watching {
             shelf.places.clear();
-            tokio::spawn(Arc::clone(self).listen(self.door.updates()));
+            tokio::spawn(Arc::clone(self).listen(self.backend.updates()));
         }
         was_watching
     }
@@ -117,13 +119,13 @@ impl Newsroom {
 }
 
 /// An update in the words of notification ports.
-fn place(update: &Update) -> Place {
+fn place(update: &Update) -> NewsItem {
     let mut events: Vec<Event> =
         update.deltas().iter().flat_map(|(object, delta)| events(update, object, *delta)).collect();
     events.retain(|event| event.flags != 0 || event.filter != 0);
     let keys = key_changes(&update.before.hive, &update.after.hive);
     events.extend(keys.iter().flat_map(registry_events));
-    Place { events, keys }
+    NewsItem { events, keys }
 }
 
 fn events(update: &Update, known: &Known, delta: Delta) -> Vec<Event> {
@@ -290,7 +292,7 @@ mod tests {
     use crate::fake::{self, Fake, Fixture, IP, NOON, WEB};
 
     /// Names, with the new state or else the V1 bit, of the events that have one of these bits.
-    fn told(places: &[Place], filter: u32) -> Vec<String> {
+    fn told(places: &[NewsItem], filter: u32) -> Vec<String> {
         let events = places.iter().flat_map(|place| &place.events).filter(|event| event.filter & filter != 0);
         let short = |event: &Event| match event.buffer[..] {
             [state, 0, 0, 0] => format!("{} is {state}", event.name),
@@ -316,7 +318,7 @@ mod tests {
         let mut state = Fixture::default().state;
         let applied = state
             .apply(state.applied + 1, &LogBatch { at: NOON, proposals: (1..).zip(commands).map(propose).collect() });
-        let places: Vec<Place> = applied.updates.iter().map(|update| place(update)).collect();
+        let places: Vec<NewsItem> = applied.updates.iter().map(|update| place(update)).collect();
         let expected = ["n2 is 2", "n2 is 0", "Brief 0x4000", "Brief 0x2000", "Other 0x800", "Web IP 0x800"];
         assert_eq!(told(&places, 0x6801), expected);
     }

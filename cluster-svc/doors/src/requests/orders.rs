@@ -5,27 +5,27 @@ use cluster_engine::quorum::Witness;
 use cluster_engine::state::{Answer, ClusterState, Command, Failback, Object, Providers};
 use cluster_engine::{Guid, NodeId, NotDone, Refusal, code};
 
+use super::backend::Backend;
 use super::control::{Controlled, control};
-use super::door::Door;
 use super::{address_of, names, object_of, objects, witness};
 
 /// Carries an order out and answers when this node has applied it.
-pub(super) async fn carry_out(door: &dyn Door, order: Order, reason: &str) -> Result<Told, NotDone> {
+pub(super) async fn carry_out(backend: &dyn Backend, order: Order, reason: &str) -> Result<Told, NotDone> {
     if !reason.is_empty() {
         tracing::info!("a program gives as its reason: {reason}");
     }
     let order = match order {
-        Order::SetQuorum { resource, device, size } => return set_quorum(door, resource, device, size).await,
+        Order::SetQuorum { resource, device, size } => return set_quorum(backend, resource, device, size).await,
         other => other,
     };
     // What comes of a failure is not a part of the call (FailClusterResource returns 0).
     let is_failure = matches!(order, Order::FailResource { .. });
-    let (command, created) = command(&door.look().await?.state, order)?;
-    let answer = door.submit(command).await?;
+    let (command, created) = command(&backend.look().await?.state, order)?;
+    let answer = backend.submit(command).await?;
     if let Some(created) = created {
         // Whatever happens from here on, it was created.
         let unseen = || NotDone::unknown("The object was created, and this node can not say any more what it is.");
-        let state = door.look().await.map_err(|_| unseen())?.state;
+        let state = backend.look().await.map_err(|_| unseen())?.state;
         return objects::one(&state, &created).map_err(|_| unseen());
     }
     Ok(match answer {
@@ -155,7 +155,12 @@ fn command(state: &ClusterState, order: Order) -> Result<(Command, Option<Object
 }
 
 /// The resource itself says whether it can be the witness, and of what kind.
-async fn set_quorum(door: &dyn Door, resource: Option<String>, device: String, size: u32) -> Result<Told, NotDone> {
+async fn set_quorum(
+    backend: &dyn Backend,
+    resource: Option<String>,
+    device: String,
+    size: u32,
+) -> Result<Told, NotDone> {
     /// Why there is no answer of the library here.
     enum Not {
         Done(NotDone),
@@ -163,12 +168,12 @@ async fn set_quorum(door: &dyn Door, resource: Option<String>, device: String, s
     }
     let Some(id) = resource else {
         let command = Command::SetQuorum { resource: None, kind: Witness::Disk, size: 0, path: String::new() };
-        door.submit(command).await?;
+        backend.submit(command).await?;
         return Ok(Told::Done);
     };
     let id: Guid = id.parse().map_err(|()| objects::missing(Kind::Resource, &id))?;
     let ask = |code| async move {
-        match control(door, &Object::Resource(id), None, code, &[]).await {
+        match control(backend, &Object::Resource(id), None, code, &[]).await {
             Ok(Controlled::Answered(code, output)) => Ok((code, output)),
             Ok(Controlled::Elsewhere(node)) => Err(Not::Here(node)),
             Err(told) => Err(Not::Done(told)),
@@ -176,14 +181,14 @@ async fn set_quorum(door: &dyn Door, resource: Option<String>, device: String, s
     };
     match witness::kind(ask).await {
         Ok(Some(kind)) => {
-            door.submit(Command::SetQuorum { resource: Some(id), kind, size, path: device }).await?;
+            backend.submit(Command::SetQuorum { resource: Some(id), kind, size, path: device }).await?;
             Ok(Told::Done)
         }
         Ok(None) => {
             let text = "The type of this resource cannot be the quorum resource; take a disk or a file share witness.";
             Err(Refusal::new(code::ERROR_NOT_QUORUM_CAPABLE, text).into())
         }
-        Err(Not::Here(node)) => Ok(Told::Elsewhere(address_of(door, node).await?)),
+        Err(Not::Here(node)) => Ok(Told::Elsewhere(address_of(backend, node).await?)),
         Err(Not::Done(told)) => Err(told),
     }
 }

@@ -12,8 +12,8 @@ use cluster_engine::{NotDone, code};
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
 
+use super::backend::{Backend, Look};
 use super::control::operation;
-use super::door::{Door, Look};
 use cluster_view::property_value;
 
 /// Read-only properties of nodes and of the cluster in the order in which a real cluster tells them; programs take them by their
@@ -94,7 +94,12 @@ pub(super) fn read(look: &Look, object: &Object, operation: u32) -> Option<Vec<u
 }
 
 /// Sets or checks properties; the Win32 code.
-pub(super) async fn change(door: &dyn Door, object: &Object, operation: u32, input: &[u8]) -> Result<u32, NotDone> {
+pub(super) async fn change(
+    backend: &dyn Backend,
+    object: &Object,
+    operation: u32,
+    input: &[u8],
+) -> Result<u32, NotDone> {
     let values = match given(input) {
         Ok(values) => values,
         Err(code) => return Ok(code),
@@ -108,11 +113,12 @@ pub(super) async fn change(door: &dyn Door, object: &Object, operation: u32, inp
     let only_checks = matches!(operation, operation::VALIDATE_COMMON | operation::VALIDATE_PRIVATE);
     if !only_checks && !values.is_empty() {
         let object = object.clone();
-        door.submit(match is_common {
-            true => Command::SetProperties { object, values },
-            false => Command::SetPrivate { object, values },
-        })
-        .await?;
+        backend
+            .submit(match is_common {
+                true => Command::SetProperties { object, values },
+                false => Command::SetPrivate { object, values },
+            })
+            .await?;
     }
     Ok(code::ERROR_SUCCESS)
 }

@@ -1,6 +1,6 @@
 //! The cluster registry for programs: keys and values from the state of this node, changes through the cluster.
 
-use super::door::Door;
+use super::backend::Backend;
 use clusreg::{Batch, FileTime, Value, ValueType};
 use cluster_api::rpc::{RegCommand, RegKey, RegValue, Told};
 use cluster_engine::state::{ClusterState, Command};
@@ -42,7 +42,7 @@ pub(super) fn value_of(value: &Value) -> RegValue {
 }
 
 /// Changes, all or none. Which command failed is told by number (reference 06.4).
-pub(super) async fn change(door: &dyn Door, base: String, commands: Vec<RegCommand>) -> Result<Told, NotDone> {
+pub(super) async fn change(backend: &dyn Backend, base: String, commands: Vec<RegCommand>) -> Result<Told, NotDone> {
     let mut batch = Batch::at(base);
     for (index, command) in commands.into_iter().enumerate() {
         match translate(command) {
@@ -54,10 +54,10 @@ pub(super) async fn change(door: &dyn Door, base: String, commands: Vec<RegComma
         }
     }
     // What a single delete of something missing answers is known before anybody has to agree on it.
-    if let Some((failed, code)) = missing_target(&door.look().await?.state, &batch) {
+    if let Some((failed, code)) = missing_target(&backend.look().await?.state, &batch) {
         return Ok(Told::Unchanged { failed, code });
     }
-    match door.submit(Command::Registry { batch }).await {
+    match backend.submit(Command::Registry { batch }).await {
         Ok(_) => Ok(Told::Done),
         Err(NotDone::Refused(refusal)) => {
             let fact = refusal.facts.iter().find(|(name, _)| name == "FailedCommand");

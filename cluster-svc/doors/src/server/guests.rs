@@ -34,13 +34,13 @@ struct Seat {
 /// One connection; the last copy gives the place up.
 #[derive(Clone)]
 pub(super) struct Guest {
-    place: Arc<Place>,
+    place: Arc<Slot>,
     /// Requests under way, their answers included until they are taken.
     work: Arc<AtomicUsize>,
     leave: Arc<Notify>,
 }
 
-struct Place {
+struct Slot {
     guests: Arc<Guests>,
     number: u64,
 }
@@ -64,7 +64,7 @@ impl Guests {
         let number = self.entered.fetch_add(1, Ordering::Relaxed);
         let seat = Seat { work: Arc::clone(&work), since: Instant::now(), leave: Arc::clone(&leave) };
         self.present().insert(number, seat);
-        Some(Guest { place: Arc::new(Place { guests: Arc::clone(self), number }), work, leave })
+        Some(Guest { place: Arc::new(Slot { guests: Arc::clone(self), number }), work, leave })
     }
 
     /// Asks the one that has been idle for longest to leave. False when nobody is idle.
@@ -107,7 +107,7 @@ impl Guest {
     }
 }
 
-impl Drop for Place {
+impl Drop for Slot {
     fn drop(&mut self) {
         self.guests.present().remove(&self.number);
         self.guests.left.notify_waiters();
@@ -121,7 +121,7 @@ struct AtWork {
 
 impl Drop for AtWork {
     fn drop(&mut self) {
-        let Place { guests, number } = &*self.guest.place;
+        let Slot { guests, number } = &*self.guest.place;
         if let Some(seat) = guests.present().get_mut(number) {
             seat.since = Instant::now();
         }

@@ -11,7 +11,7 @@ use cluster_node::copy;
 use cluster_node::identity::{self, Identity};
 use cluster_node::join::{self, Applicant};
 use cluster_node::log::LogWriter;
-use cluster_node::place::{self, Standing};
+use cluster_node::place::{self, Provenance};
 use cluster_node::process_files;
 use cluster_node::secret::{SECRET_VARIABLE, Secret};
 use cluster_node::secrets::Secrets;
@@ -132,7 +132,7 @@ async fn go_on(
     let directory = folders.directory.display();
     let standing = place::look(&folders.directory, identity).map_err(|error| format!("{directory}: {error}"))?;
     match &standing {
-        Standing::Copy(of) => {
+        Provenance::Copy(of) => {
             return Err(format!(
                 "{directory} is a copy of {}, where node '{}' of cluster {} lives; nothing was started. {}",
                 of.display(),
@@ -142,11 +142,11 @@ async fn go_on(
             )
             .into());
         }
-        Standing::Moved(from) => log.line("CS", format!("this node has moved here from {}", from.display())),
-        Standing::PutBack => process_files::forget_all(&folders.run),
-        Standing::Home => {}
+        Provenance::Moved(from) => log.line("CS", format!("this node has moved here from {}", from.display())),
+        Provenance::PutBack => process_files::forget_all(&folders.run),
+        Provenance::Home => {}
     }
-    let is_whole = standing != Standing::PutBack && !identity.has_forgotten;
+    let is_whole = standing != Provenance::PutBack && !identity.has_forgotten;
     // Whoever forces quorum says that this store is the truth, whatever it was.
     if is_whole || options.force_quorum {
         return Ok(identity.clone());

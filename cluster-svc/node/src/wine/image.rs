@@ -135,7 +135,7 @@ pub(crate) fn look_at_delayed(path: &Path, ours: &Path, places: &[PathBuf]) -> V
 
 /// Whose a DLL is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Place {
+enum Origin {
     /// The cluster API.
     Ours,
     /// It lies beside the one that imports it.
@@ -144,14 +144,14 @@ enum Place {
     System,
 }
 
-impl Place {
+impl Origin {
     fn remedy(self) -> &'static str {
         match self {
-            Place::Ours => {
+            Origin::Ours => {
                 "It calls the cluster API by a name that no version of Windows documents, or by number; link it with the import library of the SDK"
             }
-            Place::Beside => "The two are of different versions: copy both from the same place",
-            Place::System => {
+            Origin::Beside => "The two are of different versions: copy both from the same place",
+            Origin::System => {
                 "This version of Wine has no such function: install a newer one, or build the DLL without it, or load it only when it is called (/DELAYLOAD)"
             }
         }
@@ -161,13 +161,13 @@ impl Place {
 /// What a DLL does not export.
 struct Lack {
     file: PathBuf,
-    place: Place,
+    place: Origin,
     functions: Vec<String>,
 }
 
 /// The DLLs from which an image may import, in the order in which they are looked for.
 struct Shelf {
-    dirs: Vec<(Place, PathBuf)>,
+    dirs: Vec<(Origin, PathBuf)>,
     /// Names of all DLLs; `None` where Wine keeps its own in a directory that is not known, and nothing can be said about what it has.
     names: Option<BTreeSet<String>>,
 }
@@ -177,9 +177,9 @@ impl Shelf {
     fn new(path: &Path, ours: &Path, places: &[PathBuf]) -> Shelf {
         let wine: Vec<PathBuf> = LIBRARY_DIRS.iter().map(|dir| Path::new(dir).join(BUILTIN_DIR)).collect();
         let is_known = wine.iter().any(|dir| dir.is_dir());
-        let beside = path.parent().map(|dir| (Place::Beside, dir.to_owned()));
-        let system = places.iter().cloned().chain(wine).map(|dir| (Place::System, dir));
-        let dirs: Vec<_> = [(Place::Ours, ours.to_owned())].into_iter().chain(beside).chain(system).collect();
+        let beside = path.parent().map(|dir| (Origin::Beside, dir.to_owned()));
+        let system = places.iter().cloned().chain(wine).map(|dir| (Origin::System, dir));
+        let dirs: Vec<_> = [(Origin::Ours, ours.to_owned())].into_iter().chain(beside).chain(system).collect();
         let names = is_known.then(|| dirs.iter().flat_map(|(_, dir)| names_in(dir)).collect());
         Shelf { dirs, names }
     }
@@ -192,7 +192,7 @@ impl Shelf {
     /// The file of an import, when it lies beside the resource DLL.
     fn beside(&self, import: &Import) -> Option<PathBuf> {
         let name = file_name_of(&import.dll);
-        let (_, dir) = self.dirs.iter().find(|(place, _)| *place == Place::Beside)?;
+        let (_, dir) = self.dirs.iter().find(|(place, _)| *place == Origin::Beside)?;
         if OURS.contains(&name.as_str()) { None } else { file_in(dir, &name) }
     }
 
@@ -203,17 +203,17 @@ impl Shelf {
     fn lack(&self, path: &Path, import: &Import) -> Result<Option<Lack>, Refused> {
         let name = file_name_of(&import.dll);
         let is_ours = OURS.contains(&name.as_str());
-        let is_looked_in = |place: Place| match place {
-            Place::Ours => is_ours,
-            Place::Beside => true,
+        let is_looked_in = |place: Origin| match place {
+            Origin::Ours => is_ours,
+            Origin::Beside => true,
             // Wine's own are empty.
-            Place::System => !is_ours,
+            Origin::System => !is_ours,
         };
         let dirs = self.dirs.iter().filter(|(place, _)| is_looked_in(*place));
         let mut found = dirs.filter_map(|(place, dir)| Some((*place, file_in(dir, &name)?)));
         let Some((place, file)) = found.next() else { return Ok(None) };
         let mut exported = Exported::of(path, &file)?;
-        if place == Place::System {
+        if place == Origin::System {
             // Which Wine is used when there are several is not known before there is a prefix, so one that has it is enough.
             for (_, other) in found {
                 exported.add(Exported::of(path, &other)?);

@@ -16,7 +16,7 @@ const OTHER_TYPES: &str = "quorum";
 
 /// What the registry says about the quorum device.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct DeviceSpec {
     resource: Guid,
     device: Device,
     path: String,
@@ -29,9 +29,9 @@ enum Device {
     Other,
 }
 
-impl Place {
+impl DeviceSpec {
     /// Of this quorum resource.
-    pub(crate) fn read(hive: &Hive, resource: Guid) -> Place {
+    pub(crate) fn read(hive: &Hive, resource: Guid) -> DeviceSpec {
         let parameters = format!("Resources\\{resource}\\Parameters");
         let text = |name| hive.sz(&parameters, name).unwrap_or_default();
         let number = |name| hive.dword(&parameters, name).unwrap_or_default();
@@ -45,7 +45,7 @@ impl Place {
         } else {
             Device::Other
         };
-        Place { resource, device, path: hive.sz("Quorum", "Path").unwrap_or_default() }
+        DeviceSpec { resource, device, path: hive.sz("Quorum", "Path").unwrap_or_default() }
     }
 
     /// The folder of the witness's store. The device has to be there, the folder need not.
@@ -100,7 +100,7 @@ mod tests {
         hive.apply(&batch, FileTime(1)).expect("a good batch");
         let batch = Batch::at("").create_key("Quorum").set_value("Path", Value::sz(path));
         hive.apply(&batch, FileTime(2)).expect("a good batch");
-        Place::read(&hive, ID).folder(shared)
+        DeviceSpec::read(&hive, ID).folder(shared)
     }
 
     #[test]

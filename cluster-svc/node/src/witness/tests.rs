@@ -28,7 +28,7 @@ impl Node {
 
     fn ask(&mut self, may_create: bool) {
         self.rounds += 1;
-        let place = Place::read(&Hive::new(), Guid(1));
+        let place = DeviceSpec::read(&Hive::new(), Guid(1));
         self.witness.take(Take { round: self.rounds, place, voter: VOTER, may_create });
     }
 

@@ -94,9 +94,9 @@ fn functions() -> CLRES_V1_FUNCTIONS {
     }
 }
 
-fn accept(table: &CLRES_FUNCTION_TABLE, min: u32, max: u32) -> Result<Door, String> {
+fn accept(table: &CLRES_FUNCTION_TABLE, min: u32, max: u32) -> Result<LoadedType, String> {
     // SAFETY: tables of this test, alive during the call, with functions of this file.
-    unsafe { Door::accept("T", "t.so".into(), table, min, max) }
+    unsafe { LoadedType::accept("T", "t.so".into(), table, min, max) }
 }
 
 /// `Ok` or the word that the fault must say.
@@ -119,7 +119,7 @@ fn tables_are_checked_before_they_are_used() {
     check(&CLRES_FUNCTION_TABLE { TableSize: 80, ..good }, CLRES_VERSION_V1_00, Err("80 bytes"));
     check(&CLRES_FUNCTION_TABLE { TableSize: 120, ..good }, CLRES_VERSION_V1_00, Ok(()));
     // SAFETY: NULL is what this test is about.
-    let null = unsafe { Door::accept("T", "t.so".into(), ptr::null(), 0x100, 0x100) };
+    let null = unsafe { LoadedType::accept("T", "t.so".into(), ptr::null(), 0x100, 0x100) };
     assert!(null.expect_err("NULL").contains("without a function table"));
     let without = |change: fn(&mut CLRES_V1_FUNCTIONS)| {
         let mut functions = functions();

@@ -133,9 +133,9 @@ fn a_link_opens_the_dashboard_once_and_leaves_a_cookie_and_a_key() {
 #[test]
 fn an_open_page_goes_on_after_a_restart_and_changes_nothing_without_a_new_link() {
     run(async {
-        let door = Fake::new() as std::sync::Arc<dyn crate::requests::door::Door>;
+        let backend = Fake::new() as std::sync::Arc<dyn crate::requests::backend::Backend>;
         let [first, second] =
-            [(); 2].map(|()| Guard::new(token().forever(), 7820, readers(std::sync::Arc::clone(&door))));
+            [(); 2].map(|()| Guard::new(token().forever(), 7820, readers(std::sync::Arc::clone(&backend))));
         let link = first.link("http://127.0.0.1:7820");
         let code = link.strip_prefix("http://127.0.0.1:7820/?token=").expect("a link");
         let answer = first.follow_link(code, &HeaderMap::new()).await;

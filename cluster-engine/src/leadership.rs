@@ -1,4 +1,4 @@
-//! The seat of leadership: by which voter this node leads, when it does.
+//! Leadership: by which voter this node leads, when it does.
 //!
 //! That is its own voter as a rule. It is the witness that it hosts when the disk alone has a vote, and for a moment when
 //! only the witness had the newest log: then the witness wins the election and hands over to its host's own voter.
@@ -9,13 +9,13 @@ use crate::{Component, Level};
 
 impl Engine {
     /// The voter on this node that leads.
-    pub(crate) fn seat(&self) -> Option<&Replica> {
+    pub(crate) fn leading(&self) -> Option<&Replica> {
         let own = Some(&self.replica).filter(|r| r.is_leader());
         let witness = self.arbiter.hosted().map(|h| &h.replica).filter(|r| r.is_leader());
         witness.filter(|witness| own.is_none_or(|own| own.term() <= witness.term())).or(own)
     }
 
-    pub(crate) fn seat_mut(&mut self) -> Option<&mut Replica> {
+    pub(crate) fn leading_mut(&mut self) -> Option<&mut Replica> {
         let own = Some(&mut self.replica).filter(|r| r.is_leader());
         let witness = self.arbiter.hosted_mut().map(|h| &mut h.replica).filter(|r| r.is_leader());
         own.into_iter().chain(witness).max_by_key(|r| r.term())
@@ -24,13 +24,13 @@ impl Engine {
     /// This node leads and has committed an entry of its term: only then does it know all that is committed, and what it says
     /// of leases and of the past counts.
     pub(crate) fn may_grant(&self) -> bool {
-        let committed = self.seat().map(Replica::committed);
+        let committed = self.leading().map(Replica::committed);
         self.led_from.is_some_and(|first| committed.is_some_and(|committed| committed >= first))
     }
 
     /// Notices that leadership came or went.
-    pub(crate) fn keep_seat(&mut self) {
-        let present = self.seat().map(|r| (r.id(), r.term()));
+    pub(crate) fn keep_leadership(&mut self) {
+        let present = self.leading().map(|r| (r.id(), r.term()));
         if present == self.led {
             if !self.has_granted && self.may_grant() {
                 // Nobody's lease waits for the next heartbeat.
@@ -55,7 +55,7 @@ impl Engine {
         if let Some((voter, term)) = present {
             self.begin_cluster_time();
             // The last entry of its log is the empty one that a new leader appends, or comes after it.
-            self.led_from = self.seat().map(Replica::last_index);
+            self.led_from = self.leading().map(Replica::last_index);
             let how = if voter == self.config.voter { "" } else { " by the witness that it hosts" };
             self.note(Level::Information, Component::Gum, format!("This node leads{how}, term {term}."));
         } else {

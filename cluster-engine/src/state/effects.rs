@@ -8,7 +8,7 @@ use crate::{Component, Level, LogPlace, Notice, Subject};
 
 /// Collects notices in order while an entry is applied.
 #[derive(Clone, Debug)]
-pub(super) struct Story {
+pub(super) struct Effects {
     pub(super) at: Time,
     pub(super) index: u64,
     pub(super) notices: Vec<Notice>,
@@ -20,9 +20,9 @@ pub(super) struct Story {
     pub(super) made_room: bool,
 }
 
-impl Story {
-    pub(super) fn new(index: u64, at: Time) -> Story {
-        Story { at, index, notices: Vec::new(), touched: BTreeSet::new(), settled: BTreeSet::new(), made_room: false }
+impl Effects {
+    pub(super) fn new(index: u64, at: Time) -> Effects {
+        Effects { at, index, notices: Vec::new(), touched: BTreeSet::new(), settled: BTreeSet::new(), made_room: false }
     }
 
     pub(super) fn touch(&mut self, group: Guid) {

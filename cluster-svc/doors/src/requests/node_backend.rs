@@ -8,14 +8,14 @@ use cluster_engine::state::{Answer, Command, Update};
 use cluster_engine::{Guid, NodeId, NotDone, Refusal};
 use tokio::sync::{broadcast, watch};
 
-use super::door::{Door, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
+use super::backend::{Backend, Facts, Gone, Later, Look, Numbered, Peer, Vantage};
 use cluster_node::NodeHandle;
 use cluster_node::findings::Found;
 use cluster_node::secret::Secret;
 use cluster_node::vault::Vault;
 use resmon::protocol::LibraryVersion;
 
-impl Door for NodeHandle {
+impl Backend for NodeHandle {
     fn look(&self) -> Later<'_, Result<Look, Gone>> {
         let (me, busy) = (self.facts().node, self.pulse().longer());
         Box::pin(async move {

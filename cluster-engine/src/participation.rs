@@ -16,7 +16,7 @@ use crate::{Change, Component, Level, Millis, Time};
 
 /// Where a node stands.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Standing {
+pub(crate) struct Participation {
     /// The lease held when it was last looked at.
     has_lease: bool,
     /// The state includes everything that was committed when the lease was granted anew.
@@ -50,7 +50,7 @@ enum Leaving {
     Done,
 }
 
-impl Standing {
+impl Participation {
     /// May anything be started?
     pub(crate) fn may_run(&self) -> bool {
         self.has_lease && self.has_caught_up && !self.has_lapsed && self.telling.is_none()
@@ -69,37 +69,37 @@ impl Standing {
 
 impl Engine {
     /// Looks at lease and membership, and acts.
-    pub(crate) fn keep_standing(&mut self) {
-        if self.standing.may_run() {
-            self.standing.lapsed_at = None;
+    pub(crate) fn keep_participation(&mut self) {
+        if self.participation.may_run() {
+            self.participation.lapsed_at = None;
         }
         let holds = self.rejoining.is_none()
-            && (self.is_quorate(self.now) || self.config.sabotage.ignore_lease && self.standing.has_lease);
-        if self.standing.has_lease && !holds {
+            && (self.is_quorate(self.now) || self.config.sabotage.ignore_lease && self.participation.has_lease);
+        if self.participation.has_lease && !holds {
             self.lose_lease();
-        } else if !self.standing.has_lease && holds {
-            self.standing.has_lease = true;
+        } else if !self.participation.has_lease && holds {
+            self.participation.has_lease = true;
             let text = "This node is in contact with a majority of the cluster.";
             let mut notice = self.notice(Level::Information, Component::Quorum, text);
             notice.change = Some(Change::Quorum(true));
             self.push(Effect::Notice(notice.into()));
         }
-        if holds && !self.standing.has_caught_up {
-            self.standing.has_caught_up = self.state().applied >= self.must_have_applied();
+        if holds && !self.participation.has_caught_up {
+            self.participation.has_caught_up = self.state().applied >= self.must_have_applied();
         }
         self.tell_unformed(holds);
-        if self.standing.telling.is_some_and(|s| !self.requests.is_waiting(s)) {
-            self.standing.telling = None;
+        if self.participation.telling.is_some_and(|s| !self.requests.is_waiting(s)) {
+            self.participation.telling = None;
         }
         self.tell();
         self.leave();
     }
 
     fn lose_lease(&mut self) {
-        self.standing.has_lease = false;
-        self.standing.has_caught_up = false;
-        if self.standing.lapsed_at().is_none() {
-            self.standing.lapsed_at = Some(self.lease().unwrap_or(self.now).min(self.now));
+        self.participation.has_lease = false;
+        self.participation.has_caught_up = false;
+        if self.participation.lapsed_at().is_none() {
+            self.participation.lapsed_at = Some(self.lease().unwrap_or(self.now).min(self.now));
         }
         let spared = self.executor.going_on(self.state(), &self.licence());
         let ended = match spared.is_empty() {
@@ -116,7 +116,7 @@ impl Engine {
         )];
         self.push(Effect::Notice(notice.into()));
         if self.executor.is_active() {
-            self.standing.has_lapsed = true;
+            self.participation.has_lapsed = true;
             let mut calls = Vec::new();
             self.executor.end_but(&spared, &mut calls);
             for call in calls {
@@ -129,12 +129,12 @@ impl Engine {
     fn tell_unformed(&mut self, holds: bool) {
         let patience = Millis(self.detection().0 * UNFORMED_DETECTIONS);
         if holds {
-            self.standing.has_told_unformed = true;
+            self.participation.has_told_unformed = true;
         }
-        if self.standing.has_told_unformed || self.now.since(self.membership.started()) < patience {
+        if self.participation.has_told_unformed || self.now.since(self.membership.started()) < patience {
             return;
         }
-        self.standing.has_told_unformed = true;
+        self.participation.has_told_unformed = true;
         let Some(state) = &self.state else { return };
         let (votes, part) = (state.votes(), self.reachable());
         let needed = quorum::needed(&votes);
@@ -156,10 +156,10 @@ impl Engine {
 
     /// Tells the others that this life has started, or has lost its resources.
     fn tell(&mut self) {
-        if !self.standing.has_lease
-            || !self.standing.has_caught_up
-            || self.standing.telling.is_some()
-            || self.standing.leaving != Leaving::No
+        if !self.participation.has_lease
+            || !self.participation.has_caught_up
+            || self.participation.telling.is_some()
+            || self.participation.leaving != Leaving::No
         {
             return;
         }
@@ -170,10 +170,10 @@ impl Engine {
         if state.is_quarantined(self.config.node) {
             return self.tell_quarantine();
         }
-        self.standing.has_told_quarantine = false;
+        self.participation.has_told_quarantine = false;
         let (node, incarnation) = (self.config.node, self.config.incarnation);
         let is_member = executor::is_member(state, node, incarnation);
-        if is_member && !self.standing.has_lapsed {
+        if is_member && !self.participation.has_lapsed {
             return;
         }
         let running = self.executor.going_on(state, &self.licence());
@@ -201,13 +201,13 @@ impl Engine {
                 }
             }
         };
-        self.standing.has_lapsed = false;
-        self.standing.telling = self.requests.add(command, None, None);
+        self.participation.has_lapsed = false;
+        self.participation.telling = self.requests.add(command, None, None);
     }
 
     /// Says once why this node does not join.
     fn tell_quarantine(&mut self) {
-        if std::mem::replace(&mut self.standing.has_told_quarantine, true) {
+        if std::mem::replace(&mut self.participation.has_told_quarantine, true) {
             return;
         }
         let by = self.leader().map(|leader| self.state().node_name(leader)).unwrap_or_default();
@@ -231,11 +231,11 @@ impl Engine {
         Licence {
             me: self.config.node,
             is_member: executor::is_member(self.state(), self.config.node, self.config.incarnation),
-            may_run: self.standing.may_run(),
+            may_run: self.participation.may_run(),
             now: self.now,
             terminate_grace: terminate_grace(self.detection()),
             opens: self.arbiter.needs_open(),
-            lapsed_at: self.standing.lapsed_at(),
+            lapsed_at: self.participation.lapsed_at(),
         }
     }
 
@@ -250,10 +250,10 @@ impl Engine {
 
     /// The service was told to stop.
     pub(crate) fn stop(&mut self) {
-        if self.standing.leaving != Leaving::No {
+        if self.participation.leaving != Leaving::No {
             return;
         }
-        self.standing.leaving = Leaving::Asked;
+        self.participation.leaving = Leaving::Asked;
         let drain = self.state().config.drain_on_shutdown;
         let (node, incarnation) = (self.config.node, self.config.incarnation);
         self.requests.add(Command::NodeLeaving { node, incarnation, drain }, None, None);
@@ -262,8 +262,8 @@ impl Engine {
 
     /// The whole cluster is to stop. Whoever is told first tells the others; without a majority this node ends alone.
     pub(crate) fn stop_cluster(&mut self) {
-        if self.standing.leaving == Leaving::No {
-            self.standing.leaving = Leaving::Asked;
+        if self.participation.leaving == Leaving::No {
+            self.participation.leaving = Leaving::Asked;
             self.requests.add(Command::StopCluster, None, None);
         }
     }
@@ -271,11 +271,11 @@ impl Engine {
     fn leave(&mut self) {
         let (node, incarnation) = (self.config.node, self.config.incarnation);
         let is_told = |n: &Node| n.incarnation == incarnation && n.leaving;
-        if self.standing.leaving == Leaving::No && self.state().nodes.get(&node).is_some_and(is_told) {
+        if self.participation.leaving == Leaving::No && self.state().nodes.get(&node).is_some_and(is_told) {
             // The cluster stops as a whole.
-            self.standing.leaving = Leaving::Asked;
+            self.participation.leaving = Leaving::Asked;
         }
-        match self.standing.leaving {
+        match self.participation.leaving {
             Leaving::No | Leaving::Done => {}
             Leaving::Asked => {
                 let state = self.state();
@@ -283,9 +283,9 @@ impl Engine {
                 let is_leaving = state.nodes.get(&node).is_some_and(|n| n.leaving);
                 // What was terminated for want of a lease is not waited for: the others hear that the node has left.
                 let is_here = |r: &Resource| state.groups.get(&r.group).is_some_and(|g| g.owner == node);
-                let owns_active =
-                    !self.standing.has_lapsed && state.resources.values().any(|r| r.state.is_active() && is_here(r));
-                if !self.standing.has_lease || !is_member {
+                let owns_active = !self.participation.has_lapsed
+                    && state.resources.values().any(|r| r.state.is_active() && is_here(r));
+                if !self.participation.has_lease || !is_member {
                     // Nobody to tell. What runs here ends here.
                     let mut calls = Vec::new();
                     self.executor.end_all(&mut calls);
@@ -302,11 +302,11 @@ impl Engine {
                     && !self.waits_for_vote()
                     && let Some(sequence) = self.requests.add(Command::NodeLeft { node, incarnation }, None, None)
                 {
-                    self.standing.leaving = Leaving::Telling(sequence);
+                    self.participation.leaving = Leaving::Telling(sequence);
                 }
             }
             Leaving::Telling(sequence) => {
-                if !self.requests.is_waiting(sequence) || !self.standing.has_lease {
+                if !self.requests.is_waiting(sequence) || !self.participation.has_lease {
                     self.finish_leaving();
                 }
             }
@@ -316,7 +316,7 @@ impl Engine {
     /// A node that stops in an orderly way lets its vote be taken first, while it is there to agree (reference 7.5). It
     /// does not wait for ever: a vote that cannot be taken is lost with the node, as with a crash.
     fn waits_for_vote(&mut self) -> bool {
-        let until = *self.standing.vote_until.get_or_insert(self.now + Millis(self.detection().0 * 2));
+        let until = *self.participation.vote_until.get_or_insert(self.now + Millis(self.detection().0 * 2));
         let others = self.state().up_nodes().iter().any(|n| *n != self.config.node);
         let has_vote = self.replica.voters().voters.contains(&self.config.voter);
         let is_sole = !self.state().config.dynamic_quorum || !others;
@@ -324,7 +324,7 @@ impl Engine {
     }
 
     fn finish_leaving(&mut self) {
-        self.standing.leaving = Leaving::Done;
+        self.participation.leaving = Leaving::Done;
         self.give_up_witness("the service stops");
         self.dismiss_clients();
         self.push(Effect::Stopped);
@@ -332,6 +332,6 @@ impl Engine {
 
     /// Is the service on its way out?
     pub(crate) fn is_leaving(&self) -> bool {
-        self.standing.leaving != Leaving::No
+        self.participation.leaving != Leaving::No
     }
 }

@@ -15,7 +15,7 @@ const OTHERS_WAIT: u64 = 4;
 const OTHERS_WAIT_EACH: u64 = 2;
 
 /// What the situation asks of this node.
-pub(crate) enum Wish {
+pub(crate) enum Intent {
     /// Host the witness; the sentences say why.
     Host(Vec<String>),
     /// Go on hosting it if it is here, do not fight for it otherwise.
@@ -27,36 +27,38 @@ pub(crate) enum Wish {
 }
 
 impl Engine {
-    pub(crate) fn wish(&self) -> Wish {
+    pub(crate) fn intent(&self) -> Intent {
         let state = self.state();
-        let Some(witness) = &state.quorum.witness else { return Wish::Keep };
+        let Some(witness) = &state.quorum.witness else { return Intent::Keep };
         if self.rejoining.is_some() {
-            return Wish::Leave("this node rejoins another line of descent");
+            return Intent::Leave("this node rejoins another line of descent");
         }
         if self.is_leaving() && self.arbiter.hosted().is_none() {
-            return Wish::Leave("the service stops");
+            return Intent::Leave("the service stops");
         }
         if self.is_quorate(self.now) {
-            return self.wish_with_quorum(state, witness.resource);
+            return self.intent_with_quorum(state, witness.resource);
         }
-        self.wish_without_quorum(state)
+        self.intent_without_quorum(state)
     }
 
     /// There is quorum: the witness belongs to the owner of the quorum resource. But a vote without which there would be no
     /// quorum stays where it is until its next host has taken it: then only the device is given free, and the raised epoch
     /// ends it here.
-    fn wish_with_quorum(&self, state: &ClusterState, resource: Guid) -> Wish {
-        let Some(resource) = state.resources.get(&resource) else { return Wish::Leave("there is no quorum resource") };
+    fn intent_with_quorum(&self, state: &ClusterState, resource: Guid) -> Intent {
+        let Some(resource) = state.resources.get(&resource) else {
+            return Intent::Leave("there is no quorum resource");
+        };
         let owner = state.quorum_owner();
         // While nothing is under way here the two come to the same.
         let may_leave = || self.arbiter.is_busy() && !self.counts_on_witness(state);
-        let leave = |why| if may_leave() { Wish::Leave(why) } else { Wish::Free };
+        let leave = |why| if may_leave() { Intent::Leave(why) } else { Intent::Free };
         if owner == Some(self.config.node) {
             let is_member = executor::is_member(state, self.config.node, self.config.incarnation);
             return match resource.state {
                 ResourceState::Online if is_member && !self.is_leaving() => match self.arbiter.is_busy() {
-                    true => Wish::Keep,
-                    false => Wish::Host(vec!["this node owns the quorum resource, which is online".to_owned()]),
+                    true => Intent::Keep,
+                    false => Intent::Host(vec!["this node owns the quorum resource, which is online".to_owned()]),
                 },
                 ResourceState::OfflineCallIssued
                 | ResourceState::OfflinePending
@@ -76,7 +78,7 @@ impl Engine {
                 | ResourceState::OnlineCallIssued
                 | ResourceState::OnlinePending
                 | ResourceState::WaitingToGoOffline
-                | ResourceState::DelayRestartingResource => Wish::Keep,
+                | ResourceState::DelayRestartingResource => Intent::Keep,
             };
         }
         // An owner that has fallen silent has no claim, whether or not it was declared down yet.
@@ -86,7 +88,7 @@ impl Engine {
             resource.state,
             ResourceState::OnlineCallIssued | ResourceState::OnlinePending | ResourceState::Online
         );
-        if comes_online && is_claimed() { leave("the quorum resource belongs to another node") } else { Wish::Keep }
+        if comes_online && is_claimed() { leave("the quorum resource belongs to another node") } else { Intent::Keep }
     }
 
     /// Would there be no quorum without the vote of the witness?
@@ -95,24 +97,24 @@ impl Engine {
     }
 
     /// There is none: fight for the witness where exactly its vote is missing.
-    fn wish_without_quorum(&self, state: &ClusterState) -> Wish {
+    fn intent_without_quorum(&self, state: &ClusterState) -> Intent {
         let part = self.reachable();
         let votes = state.votes_in_force();
         let access = if self.arbiter.hosted().is_some() { WitnessAccess::Owned } else { WitnessAccess::Reachable };
         match standing(&votes, &part, access) {
-            Standing::Keeps => Wish::Keep,
-            Standing::Lost => Wish::Leave("its vote would not make a majority here"),
+            Standing::Keeps => Intent::Keep,
+            Standing::Lost => Intent::Leave("its vote would not make a majority here"),
             Standing::NeedsWitness => {
                 let has_waited = self.now.since(self.membership.started()) >= self.detection();
                 let is_elsewhere = self.witness_host().is_some_and(|(host, _)| host != self.config.node);
                 if self.prevented || is_elsewhere || !has_waited || self.leader_is_heard() {
-                    return Wish::Keep;
+                    return Intent::Keep;
                 }
                 if !self.is_candidate(state, &part) {
-                    return Wish::Keep;
+                    return Intent::Keep;
                 }
                 let total = votes.total();
-                Wish::Host(vec![
+                Intent::Host(vec![
                     format!("{} of {total} votes are here, and the witness has the one that is missing", {
                         part.iter().filter(|n| votes.has_vote(**n)).count()
                     }),

@@ -78,7 +78,7 @@ impl Engine {
         if self.leader() == Some(to) {
             self.membership.note_ack(to);
         }
-        let committed = self.seat().unwrap_or(&self.replica).committed();
+        let committed = self.leading().unwrap_or(&self.replica).committed();
         let witness = self.witness_beat();
         let missed = self.missed();
         if !missed.is_empty() {
@@ -120,7 +120,7 @@ impl Engine {
 
     /// This node leads and has committed an entry of its term: the latest time at which a majority obeyed it.
     pub(crate) fn contact(&self) -> Option<Time> {
-        let voters = &self.seat().filter(|_| self.may_grant())?.voters().voters;
+        let voters = &self.leading().filter(|_| self.may_grant())?.voters().voters;
         let mut acks = Vec::with_capacity(voters.len());
         acks.extend(voters.iter().filter_map(|v| self.voter_acked(*v)));
         majority_acknowledged(acks, voters.len())
@@ -150,7 +150,7 @@ impl Engine {
         if self.past.is_some() {
             return self.past;
         }
-        let voters = &self.seat().filter(|_| self.may_grant())?.voters().voters;
+        let voters = &self.leading().filter(|_| self.may_grant())?.voters().voters;
         let acks = voters.iter().filter_map(|v| self.voter_past_ack(*v)).collect();
         self.past = majority_let_go(acks, voters.len()).map(|at| at.max(self.membership.voters_changed_at()));
         self.past

@@ -1,8 +1,8 @@
 //! What the API needs of a node, and nothing more.
 //!
-//! The handlers speak to a [`Door`] instead of the driver, so that tests can put a hand-made cluster behind the very same
-//! routes. `node_door` is the door of a real node. Two things wait for other nodes: [`Door::catch_up`], until this one knows
-//! what they have done, and [`Door::submit`], until all have agreed.
+//! The handlers speak to a [`Backend`] instead of the driver, so that tests can put a hand-made cluster behind the very same
+//! routes. `node_backend` is the door of a real node. Two things wait for other nodes: [`Backend::catch_up`], until this one knows
+//! what they have done, and [`Backend::submit`], until all have agreed.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -39,7 +39,7 @@ pub struct Look {
 pub type Numbered = (u64, Arc<Notice>);
 
 /// A node, as the API sees it.
-pub trait Door: Send + Sync + 'static {
+pub trait Backend: Send + Sync + 'static {
     /// The cluster as it looks now. [`Gone`] when the node has stopped.
     fn look(&self) -> Later<'_, Result<Look, Gone>>;
     /// Waits until a look has everything that was done before this call, at whichever node. False when that cannot be proved.

@@ -5,7 +5,7 @@ use raft::ProgressState;
 
 use super::convert::{change_bytes, change_to_raft};
 use super::core::Replica;
-use super::said::{
+use super::outputs::{
     MAX_PROPOSAL_BYTES, MAX_SNAPSHOT_BYTES, MAX_UNPERSISTED, Out, PROMOTE_LAG_ENTRIES, Proposed, Refused,
 };
 use bytes::Bytes;
