@@ -48,7 +48,7 @@ pub enum Error {
     },
     /// A path has more levels than [`limits::KEY_DEPTH`].
     #[error(
-        "the path \"{path}\" is {depth} levels deep; use a flatter tree, {} levels are the limit",
+        "the path \"{path}\" is {depth} levels deep; use a flatter tree, the limit is {} levels",
         limits::KEY_DEPTH
     )]
     TooDeep {
@@ -84,7 +84,7 @@ pub enum Error {
     },
     /// The hive would grow beyond [`limits::HIVE_BYTES`].
     #[error(
-        "the hive would grow to {bytes} bytes; delete what is no longer needed, {} are the limit",
+        "the hive would grow to {bytes} bytes; delete what is no longer needed, {} is the limit",
         limits::HIVE_BYTES
     )]
     HiveFull {
@@ -92,13 +92,13 @@ pub enum Error {
         bytes: usize,
     },
     /// A batch has more commands than [`limits::BATCH_COMMANDS`].
-    #[error("the batch has {commands} commands; split it, {} are the limit", limits::BATCH_COMMANDS)]
+    #[error("the batch has {commands} commands; split it, {} is the limit", limits::BATCH_COMMANDS)]
     TooManyCommands {
         /// How many it has.
         commands: usize,
     },
     /// A batch is larger than [`limits::BATCH_BYTES`].
-    #[error("the batch has {bytes} bytes of names and data; split it, {} are the limit", limits::BATCH_BYTES)]
+    #[error("the batch has {bytes} bytes of names and data; split it, {} is the limit", limits::BATCH_BYTES)]
     BatchTooLarge {
         /// How large it is.
         bytes: usize,

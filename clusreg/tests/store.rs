@@ -311,7 +311,7 @@ fn a_store_that_went_back_to_an_earlier_state_is_refused() {
     std::fs::rename(folder.path().join("now"), &path).expect("renames");
     assert!(Db::open(&path).and_then(HiveStore::open).is_ok(), "with its own note it is an ordinary store");
     std::fs::write(path.join("store.flushed"), note).expect("writes");
-    check_damage(&folder, "2 writes were safe and only 1 are there");
+    check_damage(&folder, "2 writes were flushed and only 1 are there");
     std::fs::write(path.join("store.flushed"), "short").expect("writes");
     check_damage(&folder, "store.flushed is unreadable");
 }

@@ -32,7 +32,7 @@ pub enum FrameError {
         wanted: usize,
     },
     /// The bytes are no message of the protocol: the other side is another version, or something else altogether.
-    #[error("{bytes} bytes are no message of this protocol and version: {reason}")]
+    #[error("{bytes} bytes are not a message of this protocol and version: {reason}")]
     Garbage {
         /// The length of the body.
         bytes: usize,

@@ -46,7 +46,7 @@ pub enum NotDone {
 }
 
 /// What to do about an unknown outcome.
-const LOOK: &str = "What was asked for may have taken effect, or may yet; look before you ask again.";
+const LOOK: &str = "What was asked for may have taken effect, or may yet; check before you retry.";
 
 impl NotDone {
     /// Nobody can say what became of a request, because of this. A sentence, or all that another node has said.

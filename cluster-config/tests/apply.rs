@@ -186,19 +186,19 @@ fn what_cannot_be_is_told_and_nothing_is_done() {
         the cluster: There is no common property 'SameSubnetDelai'.
         the cluster: 'SameSubnetDelay' = 1 is out of range; it goes from 250 to 2000.
         the cluster: 'SameSubnetDelay': it is REG_DWORD, and REG_SZ was given
-        the cluster: 'a name that is too long' is no name for a cluster; take 1 to 15 letters, digits and hyphens.
+        the cluster: 'a name that is too long' is not a valid cluster name; use 1 to 15 letters, digits and hyphens.
         quorum: NodeMajority has no witness
-        quorum: 'Some' is no quorum model; take NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly
+        quorum: 'Some' is not a quorum model; use NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly
         quorum: there is no resource 'Nobody' that could be the witness
         group 'a': the document has 'A' already; names that differ in case only are the same
         group 'A[1]': The name of a group cannot be 'A[1]': it has a backslash or square brackets.
-        resource 'y': The dependency would close a circle: a resource would depend on itself through others.
+        resource 'y': The dependency would create a cycle: a resource would depend on itself through others.
         resource 'x': Bad dependency expression: ']' was expected before 'Web IP'. Write it like this: [Name] and ([Name] or [Name]).
         resource 'x': It depends on 'Nobody', and there is no such resource.
         resource 'x': There is no resource type 'Unheard Of'. Register it first (cluster restype register).
         resource 'Web IP': it is a 'IP Address' here; delete it first to have a 'Physical Disk'
         group 'Database': 'Database' cannot depend on itself.
-        group set 'Back': The dependency would close a circle: 'Back' would depend on itself through others.
+        group set 'Back': The dependency would create a cycle: 'Back' would depend on itself through others.
         affinity rule 'x': 'Together' is no type; take one of SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode
     "#]].assert_eq(&all);
 }

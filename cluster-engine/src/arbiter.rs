@@ -189,7 +189,7 @@ impl Engine {
         }
         if !self.is_quorate(self.now) && !self.arbiter.told_needed {
             self.arbiter.told_needed = true;
-            let text = "Exactly the vote of the witness is missing here (one off quorum).".to_owned();
+            let text = "Only the witness's vote is missing for a majority (one off quorum).".to_owned();
             self.step_notice(Level::Warning, ArbitrationStep::Needed, text, why.clone());
         }
         let name = self.state().resource_name(witness.resource);
@@ -283,8 +283,7 @@ impl Engine {
         let ticks = crate::engine::ELECTION;
         match Hosted::start(voter, kind, epoch, stored, (self.config.seed, ticks.0, ticks.1, ticks.2), self.now) {
             Ok(hosted) => {
-                let text =
-                    format!("The witness's store was taken over, epoch {epoch}: whoever hosted it before is fenced.");
+                let text = format!("The witness's store was taken over, epoch {epoch}: its previous host is fenced.");
                 self.step_notice(Level::Information, ArbitrationStep::TakenOver, text, Vec::new());
                 let votes = self.replica.voters().voters.contains(&self.config.voter);
                 let is_newer = hosted.has_more_than(&self.replica) || !votes;
@@ -302,7 +301,7 @@ impl Engine {
             }
             Err(error) => {
                 self.push(Effect::WitnessEnd);
-                let text = format!("The witness's store makes no sense: {error}.");
+                let text = format!("The witness's store is inconsistent: {error}.");
                 self.arbitration_failed(text, None);
             }
         }
@@ -313,7 +312,7 @@ impl Engine {
             Phase::Taking { voter } if round == self.arbiter.round => *voter,
             Phase::Taking { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting(_) => return,
         };
-        let text = format!("The witness's store cannot be had: {text}.");
+        let text = format!("The witness's store cannot be opened: {text}.");
         let mut notice = self.notice(Level::Error, Component::Quorum, text);
         if self.is_quorate(self.now) {
             notice.with_event(1557, []);
@@ -360,7 +359,7 @@ impl Engine {
         match std::mem::take(&mut self.arbiter.phase) {
             Phase::Idle => {}
             Phase::Arbitrating { .. } => {
-                let text = format!("Arbitration {} is broken off: {why}.", self.arbiter.round);
+                let text = format!("Arbitration {} is aborted: {why}.", self.arbiter.round);
                 self.step_notice(Level::Information, ArbitrationStep::Lost, text, Vec::new());
                 self.force_release();
             }
@@ -368,7 +367,7 @@ impl Engine {
             Phase::Hosting(_) => {
                 self.arbiter.lost_at = Some(self.now);
                 self.push(Effect::WitnessEnd);
-                let text = format!("The witness is given up here: {why}.");
+                let text = format!("This node releases the witness: {why}.");
                 self.step_notice(Level::Information, ArbitrationStep::Ended, text, Vec::new());
                 self.beat_now();
             }
@@ -420,7 +419,7 @@ impl Engine {
         let limit = self.state().config.arbitration_max;
         if self.now.since(since) >= limit {
             let text = format!(
-                "Arbitration {} took longer than QuorumArbitrationTimeMax ({} s) and is broken off.",
+                "Arbitration {} took longer than QuorumArbitrationTimeMax ({} s) and is aborted.",
                 self.arbiter.round,
                 limit.0 / 1000
             );
@@ -515,7 +514,7 @@ fn reason_of(code: u32) -> Option<&'static str> {
     match code {
         5034 => Some("its owner is alive and defends it"),
         21 => Some("the device cannot be reached from this node"),
-        995 => Some("it was broken off"),
+        995 => Some("it was aborted"),
         _ => None,
     }
 }

@@ -31,7 +31,7 @@ impl Engine {
         let state = self.state();
         let Some(witness) = &state.quorum.witness else { return Intent::Keep };
         if self.rejoining.is_some() {
-            return Intent::Leave("this node rejoins another line of descent");
+            return Intent::Leave("this node rejoins another lineage");
         }
         if self.is_leaving() && self.arbiter.hosted().is_none() {
             return Intent::Leave("the service stops");
@@ -118,7 +118,7 @@ impl Engine {
                     format!("{} of {total} votes are here, and the witness has the one that is missing", {
                         part.iter().filter(|n| votes.has_vote(**n)).count()
                     }),
-                    "this node fights for it: it owned the quorum resource, or has the lowest id here".to_owned(),
+                    "this node arbitrates for it: it owned the quorum resource, or has the lowest id here".to_owned(),
                 ])
             }
         }

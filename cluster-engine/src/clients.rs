@@ -16,7 +16,7 @@ pub const CLIENT_TIMEOUT: Millis = Millis(20_000);
 
 fn no_quorum() -> Refusal {
     let text = "This node has no contact with a majority of the cluster, so nothing can be changed. \
-                Start the other nodes, or mend the network.";
+                Start the other nodes, or repair the network.";
     Refusal::new(code::ERROR_CLUSTER_NO_QUORUM, text)
 }
 
@@ -38,7 +38,7 @@ impl Engine {
             return self.reply(ticket, Ok(Answer::Done));
         }
         if self.requests.add(command, Some(ticket), give_up_at).is_none() {
-            let text = "Too many requests wait on this node. Try again in a moment.";
+            let text = "Too many requests are pending on this node. Try again in a moment.";
             self.reply(ticket, Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
         }
     }

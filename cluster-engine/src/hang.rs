@@ -23,13 +23,13 @@ impl Engine {
         }
         let ends = action > LOG;
         let then = if ends { "It ends now." } else { "It goes on." };
-        let text = format!("The Cluster service did nothing for {} s. {then}", slept.0 / 1000);
+        let text = format!("The Cluster service was unresponsive for {} s. {then}", slept.0 / 1000);
         let mut notice = self.notice(Level::Error, Component::Cs, text);
         notice.with_event(5377, [&(slept.0 / 1000).to_string()]);
         notice.why = vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
         self.push(Effect::Notice(notice.into()));
         if ends {
-            self.push(Effect::Unwell(format!("it did nothing for {} s (HangRecoveryAction)", slept.0 / 1000)));
+            self.push(Effect::Unwell(format!("it was unresponsive for {} s (HangRecoveryAction)", slept.0 / 1000)));
             self.stop();
         }
     }

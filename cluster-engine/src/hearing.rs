@@ -148,8 +148,8 @@ impl Engine {
             self.memory.told = speaker.incarnation;
             let name = self.state().node_name(from);
             let text = format!(
-                "The store of node '{name}' was put back to an earlier state: it had entry {} in term {}, and comes with \
-                 entry {} in term {}. Nothing that it says counts until it has joined again.",
+                "The store of node '{name}' was rolled back to an earlier state: it had entry {} in term {}, and comes with \
+                 entry {} in term {}. Its messages are ignored until it has joined again.",
                 held.index, held.term, speaker.began.index, speaker.began.term
             );
             self.note(Level::Warning, Component::Node, text);

@@ -45,7 +45,7 @@ impl Engine {
             self.rejoining = Some(Rejoining { lineage: message.lineage, via: from, is_told: false });
             let name = self.state().node_name(from);
             let text = format!(
-                "Quorum was forced elsewhere: '{name}' belongs to line of descent {}, this node to {own}. It stops and joins again.",
+                "Quorum was forced elsewhere: '{name}' belongs to lineage {}, this node to {own}. It stops and joins again.",
                 message.lineage
             );
             let mut notice = self.notice(Level::Critical, Component::Quorum, text);
@@ -64,11 +64,11 @@ impl Engine {
         self.rejoining = Some(Rejoining { lineage: self.config.lineage, via, is_told: false });
         let name = self.state().node_name(via);
         let text = format!(
-            "The store of this node was put back to an earlier state: '{name}' remembers more of it than it holds. This node \
-             stops, and joins again to be filled from the others."
+            "The store of this node was rolled back to an earlier state: '{name}' has seen it at a later log position. This node \
+             stops, and joins again to copy the database from the others."
         );
         let mut notice = self.notice(Level::Critical, Component::Node, text);
-        notice.with_event(1073, ["the store was put back to an earlier state"]);
+        notice.with_event(1073, ["the store was rolled back to an earlier state"]);
         self.push(Effect::Notice(notice.into()));
         self.dismiss_clients();
     }
@@ -90,7 +90,7 @@ impl Engine {
     /// Everything ends first; then the driver is told, once.
     fn rejoin(&mut self) {
         let Some(Rejoining { lineage, via, is_told: false }) = self.rejoining else { return };
-        self.give_up_witness("this node rejoins another line of descent");
+        self.give_up_witness("this node rejoins another lineage");
         let mut calls = Vec::new();
         self.executor.end_all(&mut calls);
         for call in calls {

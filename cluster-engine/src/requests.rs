@@ -152,7 +152,9 @@ pub(crate) fn check_size(command: &Command) -> Result<(), Refusal> {
     if bytes <= MAX_COMMAND_BYTES {
         return Ok(());
     }
-    let text = format!("One change can have {MAX_COMMAND_BYTES} bytes, and this one has {bytes}. Make several of it.");
+    let text = format!(
+        "One change can have {MAX_COMMAND_BYTES} bytes, and this one has {bytes}. Split it into smaller changes."
+    );
     Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("Maximum", MAX_COMMAND_BYTES))
 }
 

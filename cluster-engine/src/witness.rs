@@ -220,7 +220,7 @@ impl Engine {
     pub(crate) fn witness_lost(&mut self, epoch: u64, text: &str) {
         if self.arbiter.hosted().is_some_and(|h| h.epoch == epoch) {
             self.arbiter.drop_hosted(self.now);
-            let text = format!("The witness votes here no more: {text}.");
+            let text = format!("This node no longer hosts the witness: {text}.");
             self.step_notice(Level::Warning, ArbitrationStep::Ended, text, Vec::new());
             self.pause_arbitration();
         }

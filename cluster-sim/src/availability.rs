@@ -245,7 +245,7 @@ fn groups_online(world: &World) -> (u64, u64) {
 pub fn table(plan: &Plan, rows: &[Row]) -> String {
     let Plan { nodes, seeds, seconds, node, link, storage, .. } = plan;
     let mut text = format!(
-        "{nodes} nodes, {seeds} seed(s) of {seconds} virtual s each; fails after / mended after, on average: node {}, wire {}, \
+        "{nodes} nodes, {seeds} seed(s) of {seconds} virtual s each; fails after / repaired after, on average: node {}, wire {}, \
          quorum device {}\n\n",
         rate(*node),
         rate(*link),

@@ -99,7 +99,7 @@ impl Fault {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SweepError {
     /// No node is up.
-    #[error("no node of the cluster is up, so there is nothing to strike; start it first")]
+    #[error("no node of the cluster is up, so there is nothing to test; start it first")]
     NobodyUp,
     /// Too big.
     #[error("a sweep takes at most {limit} {what}, this cluster has {found}; sweep a smaller copy as a scenario file")]

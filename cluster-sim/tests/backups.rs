@@ -42,7 +42,7 @@ fn a_store_that_went_back_is_noticed_and_filled_again() {
     let told = |part: &str| {
         world.seen.iter().any(|seen| matches!(seen, Seen::Notice { notice, .. } if notice.text.contains(part)))
     };
-    assert!(told("'n2' was put back to an earlier state") && told("remembers more of it than it holds"));
+    assert!(told("'n2' was rolled back to an earlier state") && told("has seen it at a later log position"));
     let halted = |seen: &Seen| matches!(seen, Seen::Notice { notice, .. } if notice.event == Some(1073));
     assert!(world.seen.iter().any(halted), "a node that stops to keep the cluster consistent says so");
     assert_ne!(world.machines[&node].voter, voter, "a forgetful store never votes again");

@@ -89,7 +89,7 @@ fn what_cannot_be_understood_is_said_with_line_and_form() {
         (1, "jump n1", &["'jump' is neither a word of the language", "move", "thaw", "nor a resource (App, Q, W)"][..]),
         (13, "move Web to n3", &["'n3' is not the name of a node (known: n1, n2)", "Write: move GROUP"]),
         (8, "  move Wbe to n2", &["'Wbe' is not the name of a group", "Web"]),
-        (10, "move Web n2", &["'n2' is too much", "Write: move GROUP [to NODE]"]),
+        (10, "move Web n2", &["'n2' is unexpected", "Write: move GROUP [to NODE]"]),
         (12, "move Web to", &["the name of a node is expected after 'to'"]),
         (5, "kill", &["the name of a node is expected after 'kill'"]),
         (7, "after 5", &["a time such as 500ms, 2s, 3min or 1h", "not '5'"]),
@@ -109,15 +109,15 @@ fn what_cannot_be_understood_is_said_with_line_and_form() {
         (12, "App cannot swim", &["'open' is expected before 'swim'"]),
         (5, "App sleeps", &["'sleeps' is not what a resource does (known: fails, hangs"]),
         (1, "Q fails online", &["'Q' is a quorum device; cut its storage paths"]),
-        (8, "cut n1 n1", &["no wire to itself"]),
+        (8, "cut n1 n1", &["no link to itself"]),
         (13, "cut storage n1", &["'of' is expected before 'n1'", "cut storage of NODE..."]),
         (12, "cut storage", &["'of' is expected after 'storage'"]),
         (14, "partition n1 n2", &["two sides with a '|' between them are expected"]),
-        (11, "partition n1", &["'n2' stands on no side"]),
-        (19, "partition n1 n2 | n1", &["'n1' stands on a side already"]),
+        (11, "partition n1", &["'n2' is on no side"]),
+        (19, "partition n1 n2 | n1", &["'n1' is on a side already"]),
         (15, "partition n1 |", &["the name of a node is expected after '|'"]),
-        (6, "heal n1", &["'n1' is too much"]),
-        (10, "force n1 n2", &["'n2' is too much", "Write: force NODE"]),
+        (6, "heal n1", &["'n1' is unexpected"]),
+        (10, "force n1 n2", &["'n2' is unexpected", "Write: force NODE"]),
         (8, "quorum nodes", &["'nodes' is not a quorum model (known: node, disk)", "quorum node and disk NAME"]),
         (12, "quorum node", &["'and' is expected after 'node'"]),
         (17, "quorum node and tape Q", &["'tape' is not a quorum device (known: disk, share)"]),
@@ -129,12 +129,12 @@ fn what_cannot_be_understood_is_said_with_line_and_form() {
         (16, "expect witness at n1", &["'at' is not where the witness votes (known: on, nowhere)"]),
         (15, "expect quorum held at n1", &["'held' is not what becomes of quorum (known: kept, lost)"]),
         (13, "expect step Winning", &["'Winning' is not a step of an arbitration (known: Needed, Challenge"]),
-        (21, "expect acknowledged n1", &["'n1' is too much"]),
+        (21, "expect acknowledged n1", &["'n1' is unexpected"]),
         (13, "set Priority", &["a value of 'Priority' is expected"]),
         (1, "set", &["a property and its value are expected"]),
-        (1, "group Mail on n1", &["'group' must stand before 'begin'"]),
-        (1, "disk R", &["'disk' must stand before 'begin'"]),
-        (1, "begin", &["'begin' must stand before 'begin'"]),
+        (1, "group Mail on n1", &["'group' must come before 'begin'"]),
+        (1, "disk R", &["'disk' must come before 'begin'"]),
+        (1, "begin", &["'begin' must come before 'begin'"]),
         (8, "online \"Web", &["a quotation mark is opened and not closed"]),
         (8, "online [Web", &["a bracket is opened and not closed"]),
     ] {
@@ -146,11 +146,11 @@ fn what_cannot_be_understood_is_said_with_line_and_form() {
     check_unreadable("nodes 65\n", 1, &["1 to 64 nodes, not 65"]);
     check_unreadable("nodes 0\n", 1, &["1 to 64 nodes, not 0"]);
     check_unreadable("nodes 1\nnodes 1\n", 2, &["are there already"]);
-    check_unreadable("nodes 1\nat 1s\n", 2, &["must stand after 'begin'"]);
+    check_unreadable("nodes 1\nat 1s\n", 2, &["must come after 'begin'"]);
     check_unreadable("nodes 1\ngroup n1 on n1\n", 2, &["'n1' is the name of something else already"]);
     check_unreadable("nodes 1 clock 24:00\n", 1, &["a time of day such as 21:58 is expected, not '24:00'"]);
     check_unreadable("nodes 1\ndisk Q interval 0ms\n", 2, &["a time from 1ms to 60000ms is expected"]);
-    check_unreadable("nodes 1\ndisk Q delay 1s\n", 2, &["'delay' is too much", "disk NAME [interval SPAN]"]);
+    check_unreadable("nodes 1\ndisk Q delay 1s\n", 2, &["'delay' is unexpected", "disk NAME [interval SPAN]"]);
     check_unreadable("nodes 1\ndisk Q\nresource Q in Web\n", 3, &["'Q' is the name of something else already"]);
     check_unreadable(&"# x\n".repeat(20_001), 20_001, &["at most 20000 lines"]);
 }
@@ -173,7 +173,7 @@ fn a_story_that_goes_otherwise_fails() {
     // Wrong expectations are collected; an act that cannot be ends the story.
     check_failed(
         &with("expect Web Offline\nexpect not App Online\nexpect event 1069\nexpect n1 runs nothing\n"),
-        &[(6, "Web is Online on n1"), (7, "but it is so"), (8, "event 1069 was told 0 time(s)"), (9, "n1 runs App")],
+        &[(6, "Web is Online on n1"), (7, "but it is so"), (8, "event 1069 was logged 0 time(s)"), (9, "n1 runs App")],
     );
     check_failed(
         &with("until Web is Offline within 3s\nexpect Web Failed\n"),

@@ -90,8 +90,7 @@ impl Accepted {
     /// A change is done, and the node has stopped before it could say how things stand.
     #[must_use]
     pub fn unseen(changed: Changed) -> Accepted {
-        let note =
-            "It is done. The Cluster service of the node that has answered stops; ask another node how things stand.";
+        let note = "It is done. The Cluster service of the node that answered is stopping; ask another node for the current state.";
         Accepted { pending: changed != Changed::Setting, note: Some(note.to_owned()), ..Accepted::at(0) }
     }
 

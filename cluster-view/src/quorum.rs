@@ -248,7 +248,7 @@ fn explanation(sight: Sight<'_>, votes: &Votes, up: &BTreeSet<NodeId>, healthy: 
     }
     if !vantage.quorate {
         let text =
-            "This node has no quorum: it runs nothing, answers with what it knew last, and keeps trying to join.";
+            "This node has no quorum: it runs nothing, answers with its last known state, and keeps trying to join.";
         sentences.push(text.to_owned());
     }
     sentences

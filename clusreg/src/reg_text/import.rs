@@ -13,7 +13,7 @@ use crate::value::{Value, ValueType};
 /// message can name the line. Never panics, whatever the text.
 pub fn import(text: &str) -> Result<Batch, RegTextError> {
     if text.len() > limits::REG_TEXT_BYTES {
-        let problem = format!("the text has {} bytes; split it, {} are the limit", text.len(), limits::REG_TEXT_BYTES);
+        let problem = format!("the text has {} bytes; split it, {} is the limit", text.len(), limits::REG_TEXT_BYTES);
         return Err(RegTextError { line: 1, problem });
     }
     let mut reader = Reader { rest: text.strip_prefix('\u{FEFF}').unwrap_or(text), line: 1 };

@@ -67,6 +67,6 @@ pub fn encode(text: &str) -> Vec<u8> {
 fn not_text(readable: &str, encoding: &str) -> RegTextError {
     RegTextError {
         line: readable.matches('\n').count() + 1,
-        problem: format!("this is no {encoding} text; save the file as UTF-8, or as the registry editor exports it"),
+        problem: format!("this is not {encoding} text; save the file as UTF-8, or as the registry editor exports it"),
     }
 }

@@ -273,7 +273,7 @@ impl Db {
         }
         let writes = self.count_writes()?.unwrap_or(0);
         if writes < flushed {
-            return Err(self.damaged(format!("{flushed} writes were safe and only {writes} are there")));
+            return Err(self.damaged(format!("{flushed} writes were flushed and only {writes} are there")));
         }
         let mut progress = self.running()?;
         progress.writes = writes;
@@ -403,7 +403,7 @@ fn door<T>(folder: &Path, call: impl FnOnce() -> sled::Result<T>) -> Result<T, S
         Err(panic) => {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason given");
-            Err(damaged(format!("reading it broke off: {text}")))
+            Err(damaged(format!("reading it was aborted: {text}")))
         }
     }
 }

@@ -54,7 +54,7 @@ pub enum Model {
 
 /// A name that is no model's.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("'{0}' is no quorum model; take NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly")]
+#[error("'{0}' is not a quorum model; use NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly")]
 pub struct UnknownModel(pub String);
 
 impl Model {

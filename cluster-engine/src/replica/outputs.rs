@@ -148,7 +148,7 @@ pub enum Refused {
         last: u64,
     },
     /// Leadership goes to voters only.
-    #[error("{0} is no voter and cannot lead")]
+    #[error("{0} is not a voter and cannot lead")]
     NotVoter(VoterId),
     /// The snapshot is older than the one there is, or ahead of what is applied.
     #[error("a snapshot at {index} does not lie above {newest} and up to {applied}; take one of the applied state")]

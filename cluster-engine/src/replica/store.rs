@@ -139,7 +139,7 @@ pub struct Stored {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StoreFault {
     /// The entry at this place of the list has another index than its place demands.
-    #[error("log entry {expected} is missing, entry {found} stands in its place; rebuild this store from its peers")]
+    #[error("log entry {expected} is missing, entry {found} is in its place; rebuild this store from its peers")]
     Gap {
         /// The index that should stand there.
         expected: u64,
@@ -185,7 +185,7 @@ pub enum StoreFault {
     #[error("the store is empty and holds no cluster state; force quorum on a node that was a member")]
     Empty,
     /// What an entry or a snapshot carries cannot be read.
-    #[error("what stands at entry {0} cannot be read; it was written by another version, or is damaged")]
+    #[error("the data of entry {0} cannot be read; it was written by another version, or is damaged")]
     Unreadable(u64),
     /// Id 0 means "nobody".
     #[error("id 0 is not a voter; take an id above 0")]

@@ -123,13 +123,13 @@ pub enum ChangeFault {
     #[error("{0} is a member already; nothing to add")]
     AlreadyMember(VoterId),
     /// Only a learner can be promoted.
-    #[error("{0} is no learner; add it as a learner first")]
+    #[error("{0} is not a learner; add it as a learner first")]
     NotLearner(VoterId),
     /// Only a voter can be demoted.
-    #[error("{0} is no voter; it has no vote to take away")]
+    #[error("{0} is not a voter; it has no vote to take away")]
     NotVoter(VoterId),
     /// Only a member can be removed.
-    #[error("{0} is no member; nothing to remove")]
+    #[error("{0} is not a member; nothing to remove")]
     NotMember(VoterId),
     /// A set without voters could never change again.
     #[error("{0} is the last voter; promote another one first")]

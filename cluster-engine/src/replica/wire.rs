@@ -126,7 +126,7 @@ pub enum Rejected {
         index: u64,
     },
     /// The sender is no member.
-    #[error("{0} is no member and has nothing to answer")]
+    #[error("{0} is not a member and has nothing to answer")]
     Stranger(VoterId),
     /// A leader's snapshot is not durable yet.
     #[error("a snapshot is being installed; the message will come again")]

@@ -41,7 +41,7 @@ impl ClusterState {
     /// Tells people why events have earlier times than those before them.
     pub(super) fn tell_correction(ahead: Millis, effects: &mut Effects) {
         let text =
-            format!("Cluster time was {} s ahead of the clocks of the nodes and is right again.", ahead.0 / 1000);
+            format!("Cluster time was {} s ahead of the clocks of the nodes and has been corrected.", ahead.0 / 1000);
         effects.tell(Level::Warning, Component::Cs, None, text).why =
             vec!["a node whose clock was wrong has led the cluster".to_owned()];
     }

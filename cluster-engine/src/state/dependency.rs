@@ -65,7 +65,7 @@ impl Expression {
         if let Some(twice) = sets.iter().flatten().find(|p| !seen.insert(**p)) {
             return Err(Refusal::new(
                 code::ERROR_DEPENDENCY_ALREADY_EXISTS,
-                "A resource may stand only once in a dependency expression. Remove the repetition.",
+                "A resource may appear only once in a dependency expression. Remove the repetition.",
             )
             .fact("Provider", twice));
         }
@@ -124,7 +124,7 @@ pub fn check_shape(dependent: Guid, expression: &Expression, all: &BTreeMap<Guid
         if waiting.iter().any(|p| open.contains(p)) {
             return Err(Refusal::new(
                 code::ERROR_CIRCULAR_DEPENDENCY,
-                "The dependency would close a circle: a resource would depend on itself through others.",
+                "The dependency would create a cycle: a resource would depend on itself through others.",
             )
             .fact("Resource", dependent));
         }

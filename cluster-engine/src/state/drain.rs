@@ -232,7 +232,7 @@ impl ClusterState {
                 for group_id in drained {
                     let Some(group) = self.groups.get(&group_id) else { continue };
                     if group.owner != id && group.moving.is_none() && self.cannot_host(group, id).is_none() {
-                        let why = vec![format!("the drain of '{name}' had driven it off; FailbackGroupsImmediately")];
+                        let why = vec![format!("the drain of '{name}' had moved it away; FailbackGroupsImmediately")];
                         self.begin_move(group_id, id, MoveKind::Failback, why, effects);
                     }
                 }

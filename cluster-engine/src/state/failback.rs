@@ -35,7 +35,7 @@ impl ClusterState {
         let (name, home_name) = (group.config.name.clone(), self.node_name(home));
         let mut why = vec![
             "AutoFailbackType is 1".to_owned(),
-            format!("'{home_name}' stands before '{}' in the preferred owners", self.node_name(group.owner)),
+            format!("'{home_name}' comes before '{}' in the preferred owners", self.node_name(group.owner)),
         ];
         let due = match group.config.failback_window {
             None => None,

@@ -162,7 +162,7 @@ impl ClusterState {
         if let Some(down) = self.nodes.values().find(|node| node.state != NodeState::Up) {
             let name = &down.config.name;
             let text = format!(
-                "Node '{name}' is not up, so nobody knows whether it could follow. Start it, or evict it; then update the level."
+                "Node '{name}' is not up, so it is not known whether it supports the new level. Start it, or evict it; then update the level."
             );
             return Err(Refusal::new(code::ERROR_CLUSTER_NODE_DOWN, text).fact("Node", name));
         }

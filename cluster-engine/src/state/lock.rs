@@ -41,7 +41,7 @@ impl ClusterState {
         }
         let text = match reason {
             Some(reason) => format!("Resource '{name}' is locked by its library, reason {reason}."),
-            None => format!("Resource '{name}' is not locked any more."),
+            None => format!("Resource '{name}' is no longer locked."),
         };
         effects.resource(Level::Information, &name, text);
         if let Some(resource) = self.resources.get_mut(&id) {
@@ -55,7 +55,7 @@ impl ClusterState {
         self.refuse_to_move(command)?;
         let Some(locked) = self.locked_against(command) else { return Ok(()) };
         let name = locked.config.name.clone();
-        let text = format!("Resource '{name}' is locked by its library; what was asked for is refused.");
+        let text = format!("Resource '{name}' is locked by its library; the request is refused.");
         let role = self.groups.get(&locked.group).map(|group| group.config.name.clone()).unwrap_or_default();
         let type_name = locked.config.type_name.clone();
         effects.resource(Level::Warning, &name, text).with_event(1071, [&name, &role, &type_name]);

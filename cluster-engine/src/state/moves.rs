@@ -141,7 +141,7 @@ impl ClusterState {
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = Some(Move { to: other, kind });
                     }
-                    let text = format!("'{to_name}' cannot take group '{name}' any more; another node is chosen.");
+                    let text = format!("'{to_name}' can no longer take group '{name}'; another node is chosen.");
                     effects.group(Level::Warning, &name, text).why = why;
                     self.finish_move(id, effects);
                 }
@@ -149,7 +149,7 @@ impl ClusterState {
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = None;
                     }
-                    let text = format!("Group '{name}' stays where it is: '{to_name}' cannot take it any more.");
+                    let text = format!("Group '{name}' stays where it is: '{to_name}' can no longer take it.");
                     effects.group(Level::Warning, &name, text).with_event(1155, [&name]).why = why;
                     effects.touch(id);
                 }

@@ -266,7 +266,7 @@ impl ClusterState {
         }
         for (subnet, address) in places {
             let number = self.number_of_network(subnet).ok_or_else(|| {
-                odd(address, &format!("the cluster has {} networks, as many as there can be", limits::NETWORKS))
+                odd(address, &format!("the cluster has {} networks, which is the limit", limits::NETWORKS))
             })?;
             let cluster = self.config.id;
             let key = Object::Network(network_id(cluster, number)).key();

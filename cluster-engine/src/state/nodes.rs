@@ -47,7 +47,7 @@ impl ClusterState {
                 let Some(free) = (1..).map(NodeId).take(limits::NODES).find(|id| !self.nodes.contains_key(id)) else {
                     return Err(Refusal::new(
                         code::ERROR_CLUSTER_TOO_MANY_NODES,
-                        format!("The cluster has {} nodes, as many as there can be.", limits::NODES),
+                        format!("The cluster has {} nodes, which is the limit.", limits::NODES),
                     ));
                 };
                 free

@@ -173,7 +173,7 @@ impl ClusterState {
         if !self.owner_is_up(id) && !waits {
             return Err(Refusal::new(
                 code::ERROR_HOST_NODE_NOT_AVAILABLE,
-                format!("The node that owns group '{name}' is down; the group moves by itself when that is certain."),
+                format!("The node that owns group '{name}' is down; the group fails over once that node is fenced."),
             )
             .fact("Group", &name));
         }
@@ -225,7 +225,7 @@ impl ClusterState {
             | ResourceState::Terminating => {
                 return Err(Refusal::new(
                     code::ERROR_INVALID_STATE,
-                    format!("Resource '{name}' is {}; wait until it has come to rest.", resource.state.word()),
+                    format!("Resource '{name}' is {}; wait until it is no longer pending.", resource.state.word()),
                 )
                 .fact("State", resource.state.word()));
             }
@@ -272,7 +272,7 @@ impl ClusterState {
         if !at_rest && !waits && !force {
             return Err(Refusal::new(
                 code::ERROR_INVALID_STATE,
-                format!("Resource '{name}' is {}; wait until it has come to rest, or force it.", state.word()),
+                format!("Resource '{name}' is {}; wait until it is no longer pending, or force it.", state.word()),
             )
             .fact("State", state.word()));
         }

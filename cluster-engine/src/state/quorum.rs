@@ -384,7 +384,7 @@ impl ClusterState {
         self.next_voter += 1;
         let kind = witness.kind;
         self.follow_leaving_witness(effects);
-        let text = format!("The store of the {} is gone; it starts anew as {next}.", kind);
+        let text = format!("The store of the {} is gone; it is created again as {next}.", kind);
         effects.tell(Level::Warning, Component::Quorum, None, text).step = Some(ArbitrationStep::Refused);
         Ok(Answer::Done)
     }

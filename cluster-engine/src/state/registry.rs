@@ -74,7 +74,7 @@ impl ClusterState {
             };
             if is("", "ClusterInstanceID") || is("Nodes", "NodeName") || is("Nodes", "Address") {
                 let text =
-                    format!("'{name}' says which cluster and which nodes these are, and the service alone sets it.");
+                    format!("'{name}' identifies the cluster or its nodes; only the Cluster service can set it.");
                 return Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Value", name));
             }
             let Ok(id) = id.parse::<Guid>() else { continue };

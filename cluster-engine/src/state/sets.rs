@@ -140,7 +140,7 @@ impl ClusterState {
         }
         self.write(Batch::at(set.key()).set_value(GROUPS, Value::multi_sz(groups)), effects);
         self.touch_all(effects);
-        let text = format!("Group '{group_name}' does not belong to '{set_name}' any more.");
+        let text = format!("Group '{group_name}' no longer belongs to '{set_name}'.");
         effects.group(Level::Information, &group_name, text);
         Ok(Answer::Done)
     }
@@ -186,7 +186,7 @@ impl ClusterState {
         self.refuse_circle(dependent, &name, &providers)?;
         self.write(Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), effects);
         self.touch_all(effects);
-        effects.tell(Level::Information, Component::Rcm, None, format!("What '{name}' depends on was changed."));
+        effects.tell(Level::Information, Component::Rcm, None, format!("The dependencies of '{name}' were changed."));
         Ok(Answer::Done)
     }
 
@@ -200,7 +200,7 @@ impl ClusterState {
         while let Some(id) = open.pop() {
             if id == dependent.id() {
                 let text =
-                    format!("The dependency would close a circle: '{name}' would depend on itself through others.");
+                    format!("The dependency would create a cycle: '{name}' would depend on itself through others.");
                 return Err(Refusal::new(code::ERROR_CIRCULAR_DEPENDENCY, text).fact("Dependent", name));
             }
             if seen.insert(id.clone()) {

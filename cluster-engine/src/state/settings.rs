@@ -19,7 +19,7 @@ impl ClusterState {
             Object::Group(id) => return self.rename_group(*id, name, effects),
             Object::Resource(id) => return self.rename_resource(*id, name, effects),
             Object::Node(_) | Object::ResourceType(_) => {
-                let text = format!("A {word} keeps its name, because others know it by that.");
+                let text = format!("A {word} cannot be renamed, because it is referred to by name.");
                 return Err(Refusal::new(code::ERROR_CALL_NOT_IMPLEMENTED, text));
             }
             Object::Cluster => {
@@ -159,7 +159,7 @@ fn check_cluster_name(name: &str) -> Result<(), Refusal> {
     const MOST_CHARS: usize = 15;
     let is_good = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || name.len() > MOST_CHARS || !name.chars().all(is_good) {
-        let text = format!("'{name}' is no name for a cluster; take 1 to {MOST_CHARS} letters, digits and hyphens.");
+        let text = format!("'{name}' is not a valid cluster name; use 1 to {MOST_CHARS} letters, digits and hyphens.");
         return Err(Refusal::new(code::ERROR_INVALID_NAME, text).fact("Name", name));
     }
     Ok(())

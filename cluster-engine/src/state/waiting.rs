@@ -87,9 +87,7 @@ impl ClusterState {
                  group to start it elsewhere at once"
             )),
             Some(node) if node.state != NodeState::Up && !node.fenced => {
-                why.push(format!(
-                    "its owner '{owner}' is down, and it is not certain yet that it has stopped everything"
-                ));
+                why.push(format!("its owner '{owner}' is down and not fenced yet"));
             }
             Some(node) if node.state != NodeState::Up => {
                 why.push(format!("its owner '{owner}' is not up and no other node can take it"));

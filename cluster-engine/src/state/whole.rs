@@ -135,7 +135,9 @@ impl ClusterState {
         self.whole.awaited.remove(&id);
         if std::mem::take(&mut self.whole.stopping) {
             let name = self.node_name(id);
-            let text = format!("Node '{name}' has started before the cluster had stopped completely: it goes on.");
+            let text = format!(
+                "Node '{name}' has started before the cluster had stopped completely: the shutdown is cancelled."
+            );
             effects.tell(Level::Warning, Component::Cs, None, text);
             // What was to end where it is goes elsewhere now, the quorum resource too.
             self.groups.keys().for_each(|group| effects.touch(*group));

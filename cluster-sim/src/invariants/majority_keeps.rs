@@ -51,7 +51,7 @@ impl MajorityKeeps {
             Some((at, dead)) => format!("{} ms after node {dead} died", world.now.since(*at).0),
             None => "although nobody had died".to_owned(),
         };
-        Err(Broken::new("majority_keeps", format!("node {node} lost its lease {why}; a majority was well")))
+        Err(Broken::new("majority_keeps", format!("node {node} lost its lease {why}; a majority was healthy")))
     }
 
     /// Notes what goes wrong at this moment.

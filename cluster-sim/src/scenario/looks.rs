@@ -19,7 +19,7 @@ impl Simulated {
             Condition::Event { id, at, times } => {
                 let count = self.diary.count(*id, at.as_deref());
                 let holds = times.map_or(count > 0, |times| count == times);
-                holds.then_some(()).ok_or_else(|| format!("event {id} was told {count} time(s)"))
+                holds.then_some(()).ok_or_else(|| format!("event {id} was logged {count} time(s)"))
             }
             Condition::Step { step, at } => {
                 let holds = self.diary.count_steps(*step, at.as_deref()) > 0;

@@ -231,8 +231,8 @@ fn read_words(words: &mut Words, known: &mut Known, has_begun: &mut bool) -> Mea
     };
     let with_form = |text: String| format!("{text}. Write: {}", verb.form);
     let wrong_place = match verb.place {
-        Section::Before if *has_begun => Some("must stand before 'begin'"),
-        Section::After if !*has_begun => Some("must stand after 'begin'"),
+        Section::Before if *has_begun => Some("must come before 'begin'"),
+        Section::After if !*has_begun => Some("must come after 'begin'"),
         Section::Before | Section::After | Section::Anywhere => None,
     };
     if let Some(wrong) = wrong_place {

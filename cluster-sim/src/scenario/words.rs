@@ -168,7 +168,7 @@ impl Words {
         match self.words.get(self.at) {
             Some(word) => {
                 self.blame = word.column;
-                Err(format!("'{}' is too much", word.text))
+                Err(format!("'{}' is unexpected", word.text))
             }
             None => Ok(()),
         }

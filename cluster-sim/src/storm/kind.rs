@@ -48,7 +48,7 @@ pub enum Kind {
 /// A word that is no kind.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "'{0}' is no kind of storm; take one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links"
+    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links"
 )]
 pub struct UnknownKind(pub String);
 

@@ -272,7 +272,10 @@ impl Storm {
         while self.broken.is_none() && !is_online(&self.world) {
             self.pass(50);
             if self.world.now > limit {
-                return self.fail("heals", "the quorum resource does not come online in quiet weather".to_owned());
+                return self.fail(
+                    "heals",
+                    "the quorum resource does not come online before any fault was injected".to_owned(),
+                );
             }
         }
         let size = if settings.model == Model::DiskOnly { LEGACY_SIZE } else { HYBRID_SIZE };
@@ -281,7 +284,7 @@ impl Storm {
         self.pass(QUORUM_SPAN);
         let is_hosted = self.world.newest_state().and_then(|s| s.quorum.witness.as_ref()?.host).is_some();
         if !is_hosted {
-            self.fail("heals", "the witness votes nowhere in quiet weather".to_owned());
+            self.fail("heals", "the witness votes nowhere before any fault was injected".to_owned());
         }
     }
 
@@ -290,7 +293,7 @@ impl Storm {
             return;
         }
         if let Err(refusal) = self.world.ask(command.clone()) {
-            self.fail("heals", format!("{command:?} was refused in quiet weather: {refusal}"));
+            self.fail("heals", format!("{command:?} was refused before any fault was injected: {refusal}"));
         }
         self.look();
     }

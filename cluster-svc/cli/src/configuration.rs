@@ -239,7 +239,7 @@ fn document(path: &Path) -> Result<Document, Trouble> {
     if import::is_foreign(&bytes) {
         return Err(trouble("this comes from a real cluster; take `cluster import`".to_owned()));
     }
-    let text = String::from_utf8(bytes).map_err(|_| trouble("this is no UTF-8 text".to_owned()))?;
+    let text = String::from_utf8(bytes).map_err(|_| trouble("this is not UTF-8 text".to_owned()))?;
     Document::read(&text).map_err(|error| trouble(error.to_string()))
 }
 

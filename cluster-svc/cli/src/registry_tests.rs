@@ -41,7 +41,7 @@ fn a_key_called_like_another_place_is_that_key() {
             "a"="b"
 
             $ cluster group create ..
-            [123] The name of a group cannot be '..': it means another place in an address. (code 123 ERROR_INVALID_NAME)
+            [123] The name of a group cannot be '..': it has a special meaning in a URL. (code 123 ERROR_INVALID_NAME)
             $ cluster group show ..
             [2] '..' cannot stand in an address; name the object by its id (it is listed with --json)
         "#]],

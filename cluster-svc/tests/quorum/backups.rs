@@ -116,7 +116,7 @@ async fn put_back_one_of_three(way: Way) {
     assert!(second.store_aside().exists(), "the forgetful store is kept aside");
     let told = match way {
         Way::Stopped => "was put back from a copy",
-        Way::Running => "remembers more of it than it holds",
+        Way::Running => "has seen it at a later log position",
     };
     assert!(second.log().contains(told), "{way:?}: {}", second.log());
     // What it takes is kept, and its vote counts again.

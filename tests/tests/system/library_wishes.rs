@@ -167,7 +167,7 @@ fn a_locked_resource_is_left_alone_unless_the_lock_is_ignored() {
         let name = if order.ends_with("group") { "R" } else { resource };
         assert_eq!(stage.send_one(name, order, 0, ""), expected, "{order} of {resource}");
     }
-    assert!(!lab.events_with("Resource 'Top' is locked by its library; what was asked for").is_empty());
+    assert!(!lab.events_with("Resource 'Top' is locked by its library; the request").is_empty());
     for name in ["R", "Aside"] {
         lab.until_state(&format!("/resources/{name}"), "Offline");
     }

@@ -69,7 +69,7 @@ impl Import<'_> {
                     edit(edits, |edits| edits.create_key(here).delete_value(name));
                     self.imported.add(Fate::Changed, what, detail);
                 }
-                Rule::Ignore => self.leave(what, format!("{name}: the object cannot do without it")),
+                Rule::Ignore => self.leave(what, format!("{name}: the object requires it")),
                 Rule::Leave(why) => self.leave(what, format!("{name}: {why}")),
             }
         }

@@ -57,7 +57,7 @@ impl Offer {
                 Command::DeleteValue { name } => unset.push((current.clone(), name.clone())),
                 Command::SetValue { .. } => {}
                 _ => {
-                    let what = "An import has keys and values and deletes them; conditions belong into a batch.";
+                    let what = "An import has keys and values and deletes them; conditions belong in a batch.";
                     return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, what));
                 }
             }
@@ -125,8 +125,9 @@ impl Offer {
         };
         let text = resource.value("DependencyExpression").and_then(Value::as_sz).or_else(listed)?;
         Some(Expression::parse(&text, |id| {
-            let id =
-                id.parse::<Guid>().map_err(|()| Refusal::new(code::ERROR_INVALID_DATA, format!("'{id}' is no id.")))?;
+            let id = id
+                .parse::<Guid>()
+                .map_err(|()| Refusal::new(code::ERROR_INVALID_DATA, format!("'{id}' is not a valid id.")))?;
             Ok(self.ids.get(&id).copied().unwrap_or(id))
         }))
     }

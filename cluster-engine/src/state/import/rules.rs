@@ -104,7 +104,7 @@ impl Import<'_> {
                     Rule::Leave("it says when a node counts as lost (cluster properties)")
                 }
                 () if self.offer.is_foreign && property::find(Kind::Cluster, name).is_none() => {
-                    Rule::Leave("nothing is known of it here")
+                    Rule::Leave("this cluster does not know it")
                 }
                 () => self.common(Kind::Cluster, name, offered),
             },

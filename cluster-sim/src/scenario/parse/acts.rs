@@ -178,7 +178,7 @@ pub(super) fn wire(words: &mut Words, known: &Known, cut: bool) -> Meaning {
     let one_way = words.take_if("to");
     let b = words.node(known)?;
     if a == b {
-        return Err(format!("'{a}' has no wire to itself"));
+        return Err(format!("'{a}' has no link to itself"));
     }
     Ok(fault(Fault::Wire { a, b, one_way, cut }))
 }
@@ -197,7 +197,7 @@ fn link(words: &mut Words, known: &Known, cut: bool) -> Meaning {
         between = vec![(words.node(known)?, words.node(known)?)];
     }
     if between.iter().any(|(a, b)| a == b) {
-        return Err("a node has no wire to itself".to_owned());
+        return Err("a node has no link to itself".to_owned());
     }
     Ok(fault(Fault::Link { network, between, cut }))
 }
@@ -212,7 +212,7 @@ pub(super) fn partition(words: &mut Words, known: &mut Known) -> Meaning {
     loop {
         let node = words.node(known)?;
         if sides.iter().flatten().any(|n| *n == node) {
-            return Err(format!("'{node}' stands on a side already"));
+            return Err(format!("'{node}' is on a side already"));
         }
         sides.last_mut().into_iter().for_each(|side| side.push(node.clone()));
         if words.take_if("|") {
@@ -222,7 +222,7 @@ pub(super) fn partition(words: &mut Words, known: &mut Known) -> Meaning {
         }
     }
     if let Some(missing) = known.nodes.iter().find(|n| !sides.iter().flatten().any(|s| s == *n)) {
-        return Err(format!("'{missing}' stands on no side; every node stands on one"));
+        return Err(format!("'{missing}' is on no side; every node must be on one"));
     }
     if sides.len() < 2 {
         return Err("two sides with a '|' between them are expected".to_owned());

@@ -59,7 +59,7 @@ impl Cast {
             Condition::Settled => self.rest().await,
             Condition::Event { id, at, times } => {
                 let count = self.ear.diary(|diary| diary.count(*id, at.as_deref()));
-                when(times.map_or(count > 0, |times| count == times), format!("event {id} was told {count} time(s)"))
+                when(times.map_or(count > 0, |times| count == times), format!("event {id} was logged {count} time(s)"))
             }
             Condition::Step { step, at } => {
                 let count = self.ear.diary(|diary| diary.count_steps(*step, at.as_deref()));

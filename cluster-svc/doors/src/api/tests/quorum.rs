@@ -122,7 +122,7 @@ fn nodes_and_properties_tell_of_votes() {
         let value = async |path: &str, name: &str| server.get(path).await[name]["Value"].clone();
         assert_eq!(value("/cluster/properties", "FixQuorum").await, json!(1));
         assert_eq!(value("/cluster/properties", "PreventQuorum").await, json!(1));
-        assert_eq!(value("/cluster/properties", "WitnessDynamicWeight").await, json!(0), "it starts anew");
+        assert_eq!(value("/cluster/properties", "WitnessDynamicWeight").await, json!(0), "it is created again");
         assert_eq!(value("/nodes/n1/properties", "NeedsPreventQuorum").await, json!(0));
         assert_eq!(value("/nodes/n3/properties", "NeedsPreventQuorum").await, json!(1));
         assert_eq!(value("/nodes/n3/properties", "DynamicWeight").await, json!(0));
