@@ -20,14 +20,12 @@ use crate::value::{Value, ValueType};
 pub struct Change {
     /// The key, from the root, each name as it was created.
     pub path: String,
-    /// What happened to it.
     pub kind: ChangeKind,
 }
 
 /// What a batch did to a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChangeKind {
-    /// The key is new.
     KeyCreated,
     /// The key is gone. Keys of a deleted tree are listed one by one, children first; their values are not listed.
     KeyDeleted,
@@ -36,7 +34,6 @@ pub enum ChangeKind {
         /// The name as it was created.
         name: String,
     },
-    /// A value is gone.
     ValueDeleted {
         /// The name as it was created.
         name: String,

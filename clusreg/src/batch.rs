@@ -35,14 +35,10 @@ pub enum Command {
     SetValue {
         /// The name; `""` is the default value.
         name: String,
-        /// The new value.
         value: Value,
     },
     /// Deletes a value of the current key; one that is missing is fine.
-    DeleteValue {
-        /// The name.
-        name: String,
-    },
+    DeleteValue { name: String },
     /// Deletes one key. It must exist (2) and have no subkeys (5). Then there is no current key.
     DeleteKey {
         /// The key, relative to the base.
@@ -64,25 +60,17 @@ pub enum Command {
         path: String,
     },
     /// Goes on only if the current key has the value.
-    ValueExists {
-        /// The name.
-        name: String,
-    },
+    ValueExists { name: String },
     /// Goes on only if the current key does not have the value.
-    ValueNotExists {
-        /// The name.
-        name: String,
-    },
+    ValueNotExists { name: String },
     /// Goes on only if the value is there, of the same type and with the same bytes.
     ValueEqual {
-        /// The name.
         name: String,
         /// What it is compared with.
         value: Value,
     },
     /// Goes on only if [`Command::ValueEqual`] would not: also when the value is missing.
     ValueNotEqual {
-        /// The name.
         name: String,
         /// What it is compared with.
         value: Value,
@@ -90,14 +78,12 @@ pub enum Command {
     /// Goes on only if the value is there, of the same type, and greater: numbers as numbers, the rest by its bytes
     /// (strings by their UTF-16 units, case counts).
     ValueGreater {
-        /// The name.
         name: String,
         /// What it is compared with.
         value: Value,
     },
     /// Goes on only if the value is there, of the same type, and less.
     ValueLess {
-        /// The name.
         name: String,
         /// What it is compared with.
         value: Value,
@@ -107,17 +93,12 @@ pub enum Command {
 /// What a condition on a value expects; part of the refusal when it is not so.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Comparison {
-    /// That it exists.
     Exists,
-    /// That it does not exist.
     NotExists,
-    /// That it equals the given one.
     Equal,
     /// That it differs from the given one, or is missing.
     NotEqual,
-    /// That it is greater than the given one.
     Greater,
-    /// That it is less than the given one.
     Less,
 }
 

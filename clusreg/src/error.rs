@@ -93,17 +93,10 @@ pub enum Error {
     },
     /// A batch has more commands than [`limits::BATCH_COMMANDS`].
     #[error("the batch has {commands} commands; split it, {} is the limit", limits::BATCH_COMMANDS)]
-    TooManyCommands {
-        /// How many it has.
-        commands: usize,
-    },
+    TooManyCommands { commands: usize },
     /// A batch is larger than [`limits::BATCH_BYTES`].
     #[error("the batch has {bytes} bytes of names and data; split it, {} is the limit", limits::BATCH_BYTES)]
-    BatchTooLarge {
-        /// How large it is.
-        bytes: usize,
-    },
-    /// There is no such key.
+    BatchTooLarge { bytes: usize },
     #[error("there is no key \"{path}\"; create it first, or check the spelling")]
     KeyMissing {
         /// The path from the root.
@@ -141,7 +134,6 @@ pub enum Error {
     ValueCondition {
         /// The key, from the root.
         path: String,
-        /// The name of the value.
         name: String,
         /// What should have been true.
         expected: Comparison,
@@ -211,7 +203,6 @@ impl Error {
 pub struct BatchError {
     /// The command that failed.
     pub index: Option<usize>,
-    /// Why.
     pub error: Error,
 }
 

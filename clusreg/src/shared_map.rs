@@ -58,7 +58,7 @@ impl<K, V> SharedMap<K, V> {
         found.map(|place| (at, place)).map_err(|place| (at, place))
     }
 
-    /// What is known under a key.
+    /// The value of a key.
     #[must_use]
     pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
@@ -68,14 +68,14 @@ impl<K, V> SharedMap<K, V> {
         Some(&self.chunks[chunk][place].1)
     }
 
-    /// What is known under the key that is ordered like this beside others.
+    /// Looks a value up with a comparison function instead of a key.
     #[must_use]
     pub fn get_by(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         let (chunk, place) = self.place_by(order).ok()?;
         Some(&self.chunks[chunk][place].1)
     }
 
-    /// Is anything known under a key?
+    /// Whether the map has this key.
     #[must_use]
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where
@@ -84,25 +84,25 @@ impl<K, V> SharedMap<K, V> {
         self.place(key).is_ok()
     }
 
-    /// How many there are.
+    /// The number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Is there none?
+    /// Whether the map has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// All of them, in order.
+    /// All entries, in key order.
     #[must_use]
     pub fn iter(&self) -> Iter<'_, K, V> {
         Iter { entries: &[], later: &self.chunks }
     }
 
-    /// The last one.
+    /// The entry with the greatest key.
     #[must_use]
     pub fn last(&self) -> Option<(&K, &V)> {
         self.chunks.last()?.last().map(|(key, value)| (key, &**value))
@@ -156,7 +156,7 @@ impl<K, V> SharedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
-    /// What is known under a key, to change it. It is copied when others share it.
+    /// Mutable access to the value of a key. A shared value is copied first.
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
@@ -165,7 +165,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         Some(Arc::make_mut(&mut self.chunk(chunk)[place].1))
     }
 
-    /// Puts a value in the place of the one before, if there is one.
+    /// Inserts a value, replacing the previous one.
     pub fn insert(&mut self, key: K, value: V) {
         let value = Arc::new(value);
         let (chunk, place) = match self.place(&key) {
@@ -184,7 +184,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         }
     }
 
-    /// What is known under a key, to change it; it is made when there is nothing yet.
+    /// Mutable access to the value of a key, which is created if it is missing.
     pub fn get_or_insert(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         if !self.contains_key(&key) {
             self.insert(key.clone(), make());
@@ -211,7 +211,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         self.choose_mut(|_| true)
     }
 
-    /// The values that are wanted, to change them. No others are copied.
+    /// Mutable access to the selected values. No others are copied.
     pub fn choose_mut(&mut self, is_wanted: impl Fn(&V) -> bool) -> impl Iterator<Item = &mut V> {
         let mut wanted = Vec::new();
         for chunk in Arc::make_mut(&mut self.chunks) {

@@ -36,7 +36,6 @@ impl ValueType {
 /// One value: its type and its raw bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Value {
-    /// The type.
     pub kind: ValueType,
     /// The bytes as on Windows. At most [`crate::limits::VALUE_BYTES`] when stored.
     #[serde(serialize_with = "write_bytes", deserialize_with = "read_bytes")]

@@ -33,7 +33,7 @@ pub enum EntryPoint {
     Arbitrate,
     /// Stop defending the quorum device. Ends in Released.
     Release,
-    /// Break off an Online or Offline that is under way, if the library can (version 2 and later). Nothing is reported but
+    /// Abort an Online or Offline that is under way, if the library can (version 2 and later). Nothing is reported but
     /// the end of that call. Its generation is that of the call.
     Cancel,
     /// Does the resource object to a drain? Ends in DrainAnswered. Its generation is the round of the drain.
@@ -45,7 +45,6 @@ pub enum EntryPoint {
 pub struct OpenSpec {
     /// Display name.
     pub name: String,
-    /// Its type.
     pub resource_type: TypeSpec,
     /// Resolved intervals and limits.
     pub timing: Timing,
@@ -93,7 +92,6 @@ pub enum Status {
     OpenFailed {
         /// Win32 code.
         code: u32,
-        /// In words.
         message: String,
     },
     /// Online is under way and made progress.
@@ -101,7 +99,6 @@ pub enum Status {
         /// Grows with each report.
         checkpoint: u32,
     },
-    /// Runs.
     Online,
     /// Offline is under way and made progress.
     OfflinePending {
@@ -142,7 +139,6 @@ pub enum Cause {
         call: String,
         /// Win32 code.
         code: u32,
-        /// In words.
         message: String,
     },
     /// No status report within PendingTimeout.
@@ -165,14 +161,12 @@ pub enum Cause {
     Exception {
         /// Entry point.
         call: String,
-        /// In words.
         text: String,
     },
     /// The library broke a rule of the interface.
     Misbehaved {
         /// Entry point.
         call: String,
-        /// In words.
         text: String,
     },
     /// The node's lease ran out.
@@ -181,7 +175,6 @@ pub enum Cause {
     NotOpen {
         /// Win32 code of Open.
         code: u32,
-        /// In words.
         message: String,
     },
     /// A call did not return within DeadlockTimeout; the monitor was killed.

@@ -39,7 +39,6 @@ pub enum FrameError {
         /// What the decoder says.
         reason: String,
     },
-    /// The connection failed.
     #[error("the connection failed: {0}")]
     Io(#[from] io::Error),
 }

@@ -31,7 +31,7 @@ impl Refusal {
     }
 }
 
-/// Why a client does not hear that its request is done. Whether something may have changed is never a matter of a code.
+/// Why a request was not confirmed. The variant, never the error code, determines whether anything may have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum NotDone {
     /// It was refused. It has changed nothing, and never will.
@@ -49,14 +49,14 @@ pub enum NotDone {
 const LOOK: &str = "What was asked for may have taken effect, or may yet; check before you retry.";
 
 impl NotDone {
-    /// Nobody can say what became of a request, because of this. A sentence, or all that another node has said.
+    /// An unknown outcome. The reason is a sentence, or the whole message of another node.
     #[must_use]
     pub fn unknown(why: impl Into<String>) -> NotDone {
         let why = why.into();
         NotDone::Unknown(why.strip_suffix(LOOK).map_or(why.as_str(), str::trim_end).to_owned())
     }
 
-    /// The Win32 code for programs that know nothing but codes: 1460 is told of nothing but an unknown outcome.
+    /// The Win32 code, for programs that see only codes. 1460 always means an unknown outcome.
     #[must_use]
     pub fn code(&self) -> u32 {
         match self {

@@ -7,11 +7,10 @@ use crate::{Lineage, NodeId};
 /// Who this engine is.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EngineConfig {
-    /// Its node.
     pub node: NodeId,
     /// The id of its store as a voter.
     pub voter: VoterId,
-    /// This life of its service: another number each time, never 0.
+    /// Identifies this run of the service: different at each start, never 0.
     pub incarnation: u64,
     /// Where other nodes reach it.
     pub address: String,
@@ -19,15 +18,15 @@ pub struct EngineConfig {
     pub interfaces: Vec<String>,
     /// The version of the program, for people.
     pub version: String,
-    /// How far the program reaches: [`FunctionalLevel::OWN`], but for tests of an upgrade.
+    /// The highest level that the program supports: [`FunctionalLevel::OWN`], except in upgrade tests.
     pub level: FunctionalLevel,
     /// What election time-outs are drawn from; the same on all nodes of a cluster.
     pub seed: u64,
-    /// The line of descent of its store.
+    /// The lineage of its store.
     pub lineage: Lineage,
-    /// This life was started with force quorum: its store was made a cluster of its own, in a new line of descent.
+    /// This incarnation was started with force quorum: its store was made a cluster of its own, in a new lineage.
     pub forced: bool,
-    /// This life was started with prevent quorum: it may join, and neither votes nor leads before it has.
+    /// This incarnation was started with prevent quorum: it may join, and neither votes nor leads before it has.
     pub prevent_quorum: bool,
     /// Rules taken out on purpose, for tests of the simulator.
     #[doc(hidden)]
@@ -58,7 +57,7 @@ pub struct EngineSabotage {
     pub witness_lease_unchecked: bool,
     /// A new host forgets that the former one could count on the witness until it was taken over.
     pub forget_takeover: bool,
-    /// Messages of an older line of descent are listened to.
+    /// Messages of an older lineage are listened to.
     pub ignore_lineage: bool,
     /// Cluster time is never corrected.
     pub trust_every_clock: bool,

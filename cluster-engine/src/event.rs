@@ -25,7 +25,6 @@ pub enum Event {
     Client {
         /// Chosen by the driver; echoed.
         ticket: u64,
-        /// What to do.
         command: Command,
     },
     /// A client of this node wants to read what is true now. Answered by exactly one [`Effect::Read`] with the same `ticket`.
@@ -37,7 +36,6 @@ pub enum Event {
     Peer {
         /// Who says so. The driver vouches for it.
         from: NodeId,
-        /// What it says.
         message: PeerMessage,
     },
     /// Everything up to [`Effect::Persist`] number `n` is durable.
@@ -45,7 +43,7 @@ pub enum Event {
         /// The number of the effect.
         n: u64,
     },
-    /// The state of [`Effect::Image`] is written down.
+    /// The state of [`Effect::Image`] has been serialized.
     Imaged {
         /// As in the effect.
         index: u64,
@@ -54,7 +52,6 @@ pub enum Event {
     },
     /// A resource reports.
     Resource {
-        /// Which one.
         resource: Guid,
         /// The generation of the call that it belongs to.
         generation: u64,
@@ -63,17 +60,14 @@ pub enum Event {
     },
     /// A monitor process of this node ended, with all resources in it.
     MonitorLost {
-        /// Which one.
         monitor: MonitorKey,
         /// Whose fault it was: the resource and the call, when it hung.
         culprit: Option<(Guid, String)>,
-        /// In words.
         text: String,
     },
     /// A monitor that was served by more than one process (which the engine neither asks for nor sees) has lost one of
     /// them, with these resources in it; the others of the monitor run on.
     MonitorPartLost {
-        /// Which monitor.
         monitor: MonitorKey,
         /// What was open in the process, or was to be opened there.
         resources: Vec<Guid>,
@@ -81,13 +75,11 @@ pub enum Event {
         culprit: Option<(Guid, String)>,
         /// The culprit took the process down; otherwise the process was ended because the call did not return.
         has_crashed: bool,
-        /// In words.
         text: String,
     },
     /// A call into a monitor process of this node has exceeded DeadlockTimeout. The monitor still talks, but it cannot end
     /// the call; it is to be killed.
     MonitorHung {
-        /// Which one.
         monitor: MonitorKey,
         /// Whose fault it is: the resource and the call, when it is known.
         culprit: Option<(Guid, String)>,
@@ -113,32 +105,24 @@ pub enum Event {
         round: u64,
         /// The device can be used, but there is no store of this voter on it: it was wiped or replaced.
         missing: bool,
-        /// In words.
         text: String,
     },
     /// Everything up to [`Effect::WitnessPersist`] number `n` is durable on the device, and *after* that the ownership
     /// was checked and still belongs to this epoch (docs/witness.md R2).
     WitnessPersisted {
-        /// The epoch.
         epoch: u64,
         /// The number of the effect.
         n: u64,
     },
     /// [`Effect::WitnessCheck`] found that the ownership still belongs to this epoch.
     WitnessChecked {
-        /// The epoch.
         epoch: u64,
         /// The stamp of the effect.
         stamp: Time,
     },
     /// A check failed or the device cannot be used any more. The driver has closed the store and does nothing for this
     /// epoch any more (R6).
-    WitnessLost {
-        /// The epoch.
-        epoch: u64,
-        /// In words.
-        text: String,
-    },
+    WitnessLost { epoch: u64, text: String },
     /// The service was told to stop: give up everything in an orderly way. Answered by [`Effect::Stopped`].
     Stop,
     /// The clock of the computer was set, or went on while the computer slept. It has nothing to do with the time of the steps,
@@ -156,65 +140,54 @@ pub enum Event {
 /// Something to do. Effects of one step are carried out in order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Make this durable, all in one atomic write, after everything persisted earlier; then say [`Event::Persisted`].
+    /// Make this durable, all in one atomic write, after everything persisted earlier; then report
+    /// [`Event::Persisted`].
     Persist {
         /// Counts up.
         n: u64,
-        /// What to write.
         writes: Vec<Write>,
     },
     /// Send to another node. May be lost; never waits. What one step says to a node is one message.
-    Send {
-        /// To whom.
-        to: NodeId,
-        /// What.
-        message: PeerMessage,
-    },
+    Send { to: NodeId, message: PeerMessage },
     /// Ask the Resource Monitor for an entry point.
     Call {
-        /// Of which resource.
         resource: Guid,
         /// In which monitor process; started when it is not there.
         monitor: MonitorKey,
         /// The number of this call of this resource.
         generation: u64,
-        /// Which one.
         entry: EntryPoint,
     },
-    /// End a monitor process that hangs; then say [`Event::MonitorLost`].
+    /// End a monitor process that hangs; then report [`Event::MonitorLost`].
     KillMonitor {
-        /// Which one.
         monitor: MonitorKey,
         /// Whose fault it is.
         culprit: Option<(Guid, String)>,
     },
     /// The answer to [`Event::Client`].
     Reply {
-        /// The client's ticket.
         ticket: u64,
         /// It is done, or was refused, or nobody knows.
         result: Result<Answer, NotDone>,
     },
     /// The answer to [`Event::Read`]: the client may read the state as it is now.
     Read {
-        /// The client's ticket.
         ticket: u64,
         /// The state has everything that was done before the client asked. Otherwise nobody could prove it: what this node
         /// knows may be old.
         is_current: bool,
     },
-    /// Write this state down, beside everything else, and say [`Event::Imaged`].
+    /// Serialize this state in the background, then report [`Event::Imaged`].
     Image {
         /// It is the state after everything up to here.
         index: u64,
-        /// The state.
         state: Arc<ClusterState>,
     },
     /// Take the store of the witness voter on the quorum device, which this node has just won: raise the ownership epoch
     /// durably, copy the newest complete store, open the copy. Answered by [`Event::WitnessTaken`] or
     /// [`Event::WitnessRefused`]. A round that is taken back by [`Effect::WitnessEnd`] meanwhile is not answered.
     WitnessTake {
-        /// Counts the arbitrations of this life; names this attempt.
+        /// Counts the arbitrations of this incarnation; names this attempt.
         round: u64,
         /// The quorum resource; where the store lies follows from it.
         resource: Guid,
@@ -224,39 +197,29 @@ pub enum Effect {
         may_create: bool,
     },
     /// Make this durable in the witness's store, in one atomic write, after everything before it; check the ownership;
-    /// say [`Event::WitnessPersisted`], or [`Event::WitnessLost`].
+    /// report [`Event::WitnessPersisted`], or [`Event::WitnessLost`].
     WitnessPersist {
-        /// The epoch.
         epoch: u64,
         /// Counts up.
         n: u64,
-        /// What to write.
         writes: Vec<Write>,
     },
     /// Check the ownership, then send this message as the witness (R3). To this node itself it comes back as
     /// [`Event::Peer`]. In the order of the effects of this epoch.
-    WitnessSend {
-        /// The epoch.
-        epoch: u64,
-        /// To whom.
-        to: NodeId,
-        /// What.
-        message: PeerMessage,
-    },
-    /// Check the ownership and say [`Event::WitnessChecked`] with the same stamp, or [`Event::WitnessLost`].
+    WitnessSend { epoch: u64, to: NodeId, message: PeerMessage },
+    /// Check the ownership and report [`Event::WitnessChecked`] with the same stamp, or [`Event::WitnessLost`].
     WitnessCheck {
-        /// The epoch.
         epoch: u64,
         /// Echoed.
         stamp: Time,
     },
     /// Close the witness's store that this node holds, or is about to take. Nothing is answered.
     WitnessEnd,
-    /// This node's store must not be used any more. Either it belongs to a line of descent that was forced out (event 5396),
-    /// or it was put back to an earlier state and has forgotten promises. The driver ends the engine, puts the store aside
-    /// and joins anew, with an empty store, through `via`. Everything that ran here was terminated.
+    /// This node's store must not be used any more. Either it belongs to a lineage that was forced out (event 5396), or
+    /// it was rolled back to an earlier state and has forgotten promises. The driver ends the engine, puts the store
+    /// aside and joins again, with an empty store, through `via`. Everything that ran here was terminated.
     Rejoin {
-        /// The line of descent that has quorum now. This node's own: the store has forgotten.
+        /// The lineage that has quorum now. This node's own: the store has forgotten.
         lineage: Lineage,
         /// A node of it.
         via: NodeId,
@@ -275,30 +238,28 @@ pub enum Effect {
 /// What engines say to each other.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PeerMessage {
-    /// The sender's line of descent. A lower one than the receiver's own is refused, a higher one ends the receiver's.
+    /// The sender's lineage. A lower one than the receiver's own is refused, a higher one ends the receiver's.
     pub lineage: Lineage,
-    /// Who speaks.
     pub speaker: Speaker,
     /// The network that it takes; `None`: it goes to the address by which the receiver is known.
     pub way: Option<Guid>,
-    /// What it says. Nothing: the line of descent is all, in answer to a message of an older one.
+    /// What it says. Nothing: the lineage is all, in answer to a message of an older one.
     pub said: Vec<PeerBody>,
 }
 
-/// Which life of a service speaks, and for which store: enough to notice a store that was put back to an earlier state.
+/// The sender's incarnation and store: enough to detect a store that was rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Speaker {
-    /// The life.
     pub incarnation: u64,
     /// The store of its node.
     pub voter: VoterId,
-    /// How far the store reached when this life began.
+    /// How far the store reached when this incarnation began.
     pub began: Reach,
     /// How far it reaches now.
     pub reach: Reach,
 }
 
-/// One thing that is said.
+/// One part of a [`PeerMessage`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum PeerBody {
     /// Of the replicated log.
@@ -309,7 +270,7 @@ pub enum PeerBody {
     Proposals(Vec<Proposal>),
     /// A node wants to read, and asks the leader how far the log is committed.
     ReadAsked {
-        /// Which life of the node asks.
+        /// Which incarnation of the node asks.
         incarnation: u64,
         /// The number of its question.
         number: u64,
@@ -323,11 +284,9 @@ pub enum PeerBody {
         /// Everything up to here was committed when the question came.
         index: u64,
     },
-    /// The answer to a life whose store holds less than it held in an earlier life, as the sender remembers.
-    Forgotten {
-        /// That life.
-        incarnation: u64,
-    },
+    /// The answer to an incarnation whose store holds less than it held in an earlier incarnation, as the sender
+    /// remembers.
+    Forgotten { incarnation: u64 },
     /// Whom the sender hears on other networks and misses on one. Along with a heartbeat; without it, nobody.
     Missed(Vec<Missed>),
 }

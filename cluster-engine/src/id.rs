@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 pub struct RequestId {
     /// Where the request was made.
     pub node: NodeId,
-    /// Which life of that node's service.
+    /// Which incarnation of that node's service.
     pub incarnation: u64,
-    /// Counts the requests of that life, from 1.
+    /// Counts the requests of that incarnation, from 1.
     pub sequence: u64,
 }
 
-/// Which line of descent a store belongs to. Force quorum begins a new one; messages of an older one are refused, so that
-/// a past that was forced out cannot return (docs/witness.md, force quorum).
+/// Which lineage a store belongs to. Force quorum begins a new one; messages of an older one are refused, so that a
+/// past that was forced out cannot return (docs/witness.md, force quorum).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Lineage {
     /// Raised by one with each forced quorum. 0: never forced.

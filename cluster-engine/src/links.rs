@@ -28,11 +28,8 @@ const BEATS_TO_SAY: u64 = 2;
 /// A node is heard on other networks, and has not been on this one for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Missed {
-    /// The node.
     pub node: NodeId,
-    /// The network.
     pub network: Guid,
-    /// For how long.
     pub span: Millis,
 }
 

@@ -40,7 +40,7 @@ pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 /// What nodes tell each other all the time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// Which life of the sender's service.
+    /// Which incarnation of the sender's service.
     pub incarnation: u64,
     /// The sender leads and is waiting for word: an answer is due at once.
     pub wants_answer: bool,
@@ -50,8 +50,8 @@ pub struct Heartbeat {
     pub clock: Time,
     /// The sender's term.
     pub term: u64,
-    /// The `sent` of the last heartbeat that the sender had from the receiver, and which life of the receiver sent it: the
-    /// clock of an earlier life may have been another one.
+    /// The `sent` of the last heartbeat that the sender had from the receiver, and which incarnation of the receiver
+    /// sent it: the clock of an earlier incarnation may have been another one.
     pub echo: Option<(u64, Time)>,
     /// From a leader: how old its contact with a majority is.
     pub contact_age: Option<Millis>,
@@ -68,9 +68,7 @@ pub struct Heartbeat {
 pub struct WitnessBeat {
     /// Its ownership epoch; of two that claim to host it, the higher one does.
     pub epoch: u64,
-    /// Its voter id.
     pub voter: VoterId,
-    /// Its term.
     pub term: u64,
     /// How long ago the ownership was last found to be the sender's; `None`: not yet.
     pub checked_age: Option<Millis>,
@@ -81,11 +79,8 @@ pub struct WitnessBeat {
 /// What is known of a witness that another node hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WitnessSeen {
-    /// On which node.
     pub host: NodeId,
-    /// Its epoch.
     pub epoch: u64,
-    /// Its voter id.
     pub voter: VoterId,
     /// Own time at which its host last spoke for it.
     pub heard: Time,
@@ -185,8 +180,8 @@ impl Membership {
         }
     }
 
-    /// The replica is in this term now. Acknowledgements of an earlier term count no more. `led`: this node led until now,
-    /// and so acknowledged itself until now.
+    /// The replica is in this term now. Acknowledgements of an earlier term no longer count. `led`: this node led until
+    /// now, and so acknowledged itself until now.
     pub fn enter_term(&mut self, term: u64, led: bool, now: Time) {
         if term <= self.term {
             return;
@@ -336,7 +331,7 @@ impl Membership {
         self.peers.get(&node)?.past_ack
     }
 
-    /// The same of this node.
+    /// The latest time at which this node can have acknowledged an earlier leader.
     #[must_use]
     pub fn past_ack(&self) -> Time {
         self.my_past_ack.max(self.started)
@@ -380,13 +375,13 @@ impl Membership {
         self.peers.values().filter_map(clock)
     }
 
-    /// Which life of a node was last heard.
+    /// Which incarnation of a node was last heard.
     #[must_use]
     pub fn heard_incarnation(&self, node: NodeId) -> Option<u64> {
         self.peers.get(&node).map(|p| p.incarnation)
     }
 
-    /// When this life began.
+    /// When this incarnation began.
     #[must_use]
     pub fn started(&self) -> Time {
         self.started

@@ -13,7 +13,6 @@ pub struct Notice {
     pub place: Option<LogPlace>,
     /// Cluster time for a replicated notice, the node's own time for a local one.
     pub at: Time,
-    /// How grave it is.
     pub level: Level,
     /// Which part of the service speaks, as in cluster.log.
     pub component: Component,
@@ -29,8 +28,7 @@ pub struct Notice {
     pub why: Vec<String>,
     /// It is a step of an arbitration for the quorum device, or of the witness's life.
     pub step: Option<ArbitrationStep>,
-    /// What has changed, where the notice tells of a change of state. Who follows these misses none, however soon the next one
-    /// comes, and reads no sentences.
+    /// The state change that the notice reports, if any. Consumers see every transition here without parsing the text.
     pub change: Option<Change>,
 }
 
@@ -38,21 +36,9 @@ pub struct Notice {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     /// A resource left one state for another.
-    Resource {
-        /// Which one.
-        resource: Guid,
-        /// The state that it left.
-        from: ResourceState,
-        /// The state that it entered.
-        to: ResourceState,
-    },
+    Resource { resource: Guid, from: ResourceState, to: ResourceState },
     /// A group has another owner; both by name.
-    Owner {
-        /// The former one.
-        from: String,
-        /// The new one.
-        to: String,
-    },
+    Owner { from: String, to: String },
     /// A node is a member of the cluster, or is none any more.
     Member(bool),
     /// A node is in contact with a majority, or is not any more.
@@ -66,9 +52,7 @@ pub enum Change {
 /// What the processes of a node do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Processes {
-    /// They run.
     Running,
-    /// They are frozen.
     Frozen,
     /// There are none.
     Ended,
@@ -89,11 +73,11 @@ pub enum ArbitrationStep {
     Lost,
     /// The ownership epoch was raised and the witness's store copied: whoever hosted it before is fenced.
     TakenOver,
-    /// The witness's store cannot be had, or is not the one that voted.
+    /// The witness's store cannot be opened, or is not the one that voted.
     Refused,
     /// The witness votes on this node from now on.
     Hosted,
-    /// This node hosts the witness no more: ownership was lost or given up.
+    /// This node no longer hosts the witness: ownership was lost or given up.
     Ended,
 }
 
@@ -124,7 +108,8 @@ impl Notice {
         self
     }
 
-    /// What is wrong with the event: the table does not know it, or other parameters. Nothing that a node should die of; storms look.
+    /// Reports an event id or parameters that do not match the event table. Not fatal to a node; the simulator checks
+    /// it.
     #[must_use]
     pub fn odd_event(&self) -> Option<String> {
         let event = self.event?;
@@ -140,7 +125,6 @@ impl Notice {
 /// Place of a replicated notice: log index, and its number within that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogPlace {
-    /// Index of the log entry.
     pub index: u64,
     /// Counts the notices of that entry from 0.
     pub number: u32,
@@ -168,7 +152,6 @@ pub enum Component {
     Gum,
     /// Regroup: membership.
     Rgp,
-    /// Quorum.
     Quorum,
     /// The monitor process.
     Rhs,
@@ -185,7 +168,7 @@ pub enum Component {
 }
 
 impl Component {
-    /// As it stands in brackets in a line of cluster.log.
+    /// As it is in brackets in a line of cluster.log.
     #[must_use]
     pub fn tag(self) -> &'static str {
         match self {

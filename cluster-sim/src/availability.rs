@@ -22,7 +22,7 @@ const STEP: u64 = 1_000;
 /// A chance is a number of so many.
 const CHANCE_OF: u64 = 1 << 32;
 
-/// How often something fails, and how long it takes to mend, on average, in virtual seconds.
+/// How often something fails, and how long it takes to repair, on average, in virtual seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Rate {
     /// Mean time between failures, s. 0: never fails.
@@ -34,17 +34,17 @@ pub struct Rate {
 /// What is tried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Plan {
-    /// Nodes.
+    /// Number of nodes.
     pub nodes: u64,
     /// The first seed.
     pub seed: u64,
-    /// Seeds.
+    /// Number of seeds.
     pub seeds: u64,
     /// Virtual seconds of each.
     pub seconds: u64,
     /// Of each node's service.
     pub node: Rate,
-    /// Of each wire between two nodes.
+    /// Of each link between two nodes.
     pub link: Rate,
     /// Of the quorum device.
     pub storage: Rate,
@@ -95,7 +95,6 @@ pub struct Row {
     pub writes: f64,
     /// Share of the time in which a group was online, over all groups.
     pub groups: f64,
-    /// The counts.
     pub score: Score,
 }
 

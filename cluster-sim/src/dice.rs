@@ -38,7 +38,7 @@ impl Dice {
         from.get(at)
     }
 
-    /// Dice of their own for a part of the world, so that one part does not change the throws of another.
+    /// An independent generator, so that one part of the simulation does not affect the random numbers of another.
     #[must_use]
     pub fn fork(&mut self) -> Dice {
         Dice::new(self.roll())

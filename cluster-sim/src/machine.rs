@@ -36,7 +36,7 @@ pub struct Behaviour {
     pub fail_open: bool,
     /// Online reports success and nothing runs; IsAlive notices later.
     pub lies: bool,
-    /// Reports come so much later, ms, also when their call was broken off meanwhile.
+    /// Reports come so much later, ms, also when their call was aborted meanwhile.
     pub late_ms: u64,
     /// Every final report comes twice.
     pub twice: bool,
@@ -84,17 +84,13 @@ impl Instance {
 /// What an instance is in the middle of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// Online.
     Online,
-    /// Offline.
     Offline,
 }
 
 /// One machine.
 pub struct Machine {
-    /// Its node.
     pub id: NodeId,
-    /// Its name.
     pub name: String,
     /// The id of its store.
     pub voter: VoterId,
@@ -106,7 +102,7 @@ pub struct Machine {
     pub engine: Option<Engine>,
     /// Frozen (SIGSTOP): nothing of the service happens, its resources go on until the lease ends.
     pub frozen: bool,
-    /// Which life of the service.
+    /// Which incarnation of the service.
     pub incarnation: u64,
     /// Resources that were online and ended with their monitor, of which the service has not heard yet.
     pub lost_untold: std::collections::BTreeSet<Guid>,
@@ -122,7 +118,7 @@ pub struct Machine {
     pub drift: i64,
     /// The service was told to stop and has.
     pub stopped: bool,
-    /// The line of descent of the store.
+    /// The lineage of the store.
     pub lineage: Lineage,
     /// Writes take up to so much longer, ms.
     pub disk_slow: u64,
@@ -148,24 +144,24 @@ pub struct Machine {
     pub awake_since: Time,
     /// Quorum devices that the monitors of this machine defend.
     pub defences: BTreeMap<Guid, Defender>,
-    /// Quorum devices that they are fighting for.
+    /// Quorum devices that they are arbitrating for.
     pub contests: BTreeMap<Guid, Contest>,
     /// The witness's store that the service holds, or is about to take.
     pub hosting: Option<Hosting>,
-    /// It joins anew with an empty store.
+    /// It joins again with an empty store.
     pub rejoining: Option<Rejoining>,
 }
 
-/// A machine that joins anew.
+/// A machine that joins again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rejoining {
     /// Told apart from earlier ones.
     pub attempt: u64,
-    /// The line of descent that it was told of.
+    /// The lineage that it was told of.
     pub lineage: Lineage,
     /// Through whom it was told to join.
     pub via: NodeId,
-    /// The request that is under way: its ticket, whom it was put to, in which life, and when.
+    /// The request that is under way: its ticket, whom it was put to, in which incarnation, and when.
     pub asked: Option<(u64, NodeId, u64, Time)>,
 }
 
@@ -174,13 +170,11 @@ pub struct Rejoining {
 pub struct Report {
     /// When, world time.
     pub at: Time,
-    /// Of which resource.
     pub resource: Guid,
     /// Which call.
     pub generation: u64,
-    /// What.
     pub status: Status,
-    /// It comes out although its call was broken off: the library talks when it should not.
+    /// It comes out although its call was aborted: the library talks when it should not.
     pub is_stray: bool,
 }
 
@@ -352,7 +346,7 @@ impl Machine {
         }
     }
 
-    /// A report comes out of the monitor, unless the call it belongs to was broken off. True: the engine hears it.
+    /// A report comes out of the monitor, unless the call it belongs to was aborted. True: the engine hears it.
     pub fn reports(&mut self, report: &Report) -> bool {
         if report.is_stray {
             return true;
@@ -431,7 +425,7 @@ impl Machine {
         self.lease = None;
     }
 
-    /// The store begins another life: what was noted of it says nothing any more.
+    /// The store was replaced: discards what was recorded about it.
     pub fn forget_notes(&mut self) {
         self.confirmed = (0, 0);
         self.noted_commit = 0;

@@ -35,7 +35,7 @@ pub const MOST_RESOURCES: usize = 1024;
 pub enum Fault {
     /// The service of a node dies and does not come back.
     Kill(NodeId, String),
-    /// All wires of a node are cut.
+    /// All links of a node are cut.
     Cut(NodeId, String),
     /// A node loses its storage path.
     Storage(NodeId, String),
@@ -101,12 +101,9 @@ pub enum SweepError {
     /// No node is up.
     #[error("no node of the cluster is up, so there is nothing to test; start it first")]
     NobodyUp,
-    /// Too big.
     #[error("a sweep takes at most {limit} {what}, this cluster has {found}; sweep a smaller copy as a scenario file")]
     TooMany {
-        /// Of what.
         what: &'static str,
-        /// The limit.
         limit: usize,
         /// How many there are.
         found: usize,
@@ -130,7 +127,6 @@ pub struct Situation {
 /// A group and where it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GroupThere {
-    /// Its name.
     pub name: String,
     /// The node on which something of it really runs.
     pub node: Option<String>,

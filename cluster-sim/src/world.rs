@@ -34,7 +34,7 @@ use crate::sabotage::Sabotage;
 /// The world's time at the start: noon of some day, so that hours mean something.
 pub const START: Time = Time(1_700_000_000_000 - 1_700_000_000_000 % 86_400_000 + 43_200_000);
 
-/// How the wires and disks behave. All chances in per mille, all times in ms.
+/// How the links and disks behave. All chances in per mille, all times in ms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Weather {
     /// A message is lost.
@@ -75,9 +75,9 @@ pub struct World {
     pub now: Time,
     /// Machines by node id.
     pub machines: BTreeMap<NodeId, Machine>,
-    /// Wires that are cut, one way each.
+    /// Links that are cut, one way each.
     pub cuts: BTreeSet<(NodeId, NodeId)>,
-    /// Wires of one network that are cut, one way each.
+    /// Links of one network that are cut, one way each.
     pub link_cuts: BTreeSet<(NodeId, NodeId, Guid)>,
     /// Networks by which new machines are wired.
     networks: u32,
@@ -85,7 +85,7 @@ pub struct World {
     pub devices: BTreeMap<Guid, Device>,
     /// Machines that cannot reach any quorum device.
     pub storage_cuts: BTreeSet<NodeId>,
-    /// Wires and disks.
+    /// Links and disks.
     pub weather: Weather,
     /// What resources do when called.
     pub behaviours: BTreeMap<Guid, Behaviour>,
@@ -201,7 +201,7 @@ impl World {
         World::form_wired(seed, sabotage, 1)
     }
 
-    /// The same, where all machines are wired by so many networks.
+    /// The same, where all machines are connected by so many networks.
     #[must_use]
     pub fn form_wired(seed: u64, sabotage: impl Into<Sabotage>, networks: u32) -> World {
         let mut world = World::empty(seed, sabotage.into());
@@ -249,7 +249,7 @@ impl World {
         Ok(node)
     }
 
-    /// Cuts or mends a wire, both ways.
+    /// Cuts or repairs a link, both ways.
     pub fn cut(&mut self, a: NodeId, b: NodeId, cut: bool) {
         for wire in [(a, b), (b, a)] {
             if cut {
@@ -260,7 +260,7 @@ impl World {
         }
     }
 
-    /// Cuts or mends a wire of one network, both ways.
+    /// Cuts or repairs a link of one network, both ways.
     pub fn cut_link(&mut self, a: NodeId, b: NodeId, network: Guid, cut: bool) {
         for link in [(a, b, network), (b, a, network)] {
             if cut {
@@ -271,7 +271,7 @@ impl World {
         }
     }
 
-    /// Mends all wires.
+    /// Repairs all links.
     pub fn mend_wires(&mut self) {
         self.cuts.clear();
         self.link_cuts.clear();
@@ -305,7 +305,7 @@ impl World {
         self.cuts.is_empty() && pairs.into_iter().all(|(a, b)| self.is_connected(a, b))
     }
 
-    /// Cuts or mends the storage path of a machine: everything of it that touches a quorum device fails.
+    /// Cuts or repairs the storage path of a machine: everything of it that touches a quorum device fails.
     pub fn cut_storage(&mut self, node: NodeId, cut: bool) {
         if cut {
             self.storage_cuts.insert(node);

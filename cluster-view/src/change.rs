@@ -87,7 +87,7 @@ impl Accepted {
 }
 
 impl Accepted {
-    /// A change is done, and the node has stopped before it could say how things stand.
+    /// The change is committed, but the node stopped before it could report the resulting state.
     #[must_use]
     pub fn unseen(changed: Changed) -> Accepted {
         let note = "It is done. The Cluster service of the node that answered is stopping; ask another node for the current state.";
@@ -118,11 +118,8 @@ impl Accepted {
 pub enum Changed {
     /// Nothing that runs: configuration.
     Setting,
-    /// A node.
     Node(NodeId),
-    /// A group.
     Group(Guid),
-    /// A resource.
     Resource(Guid),
     /// How votes are counted. At rest when the witness votes somewhere, or there is none.
     Quorum,
@@ -133,12 +130,11 @@ pub enum Changed {
 pub enum Rest {
     /// Nothing more will happen by itself.
     AtRest,
-    /// Something is under way.
     UnderWay,
 }
 
 impl Changed {
-    /// Has it come to rest? What is gone rests.
+    /// Whether the object has settled. A deleted object has.
     #[must_use]
     pub fn rest(self, state: &ClusterState) -> Rest {
         let rests = match self {

@@ -33,7 +33,7 @@ pub struct ClusterView {
     pub applied: u64,
     /// Now, by the clock of this node.
     pub time: String,
-    /// Which life of its service this node is in.
+    /// The incarnation of this node's service: different at each start.
     pub incarnation: u64,
     /// How votes are counted.
     pub quorum_type: String,

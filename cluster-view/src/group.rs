@@ -24,7 +24,7 @@ pub struct GroupView {
     pub group_type: u32,
     /// 1: it is wanted online.
     pub persistent_state: u32,
-    /// Where it likes to be, in order.
+    /// Node names, the most preferred first.
     pub preferred_owners: Vec<String>,
     /// Names of the groups and group sets that it waits for when it starts.
     pub depends_on: Vec<String>,

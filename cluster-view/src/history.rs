@@ -194,7 +194,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// Everything.
+    /// A snapshot of the whole cluster as this node sees it.
     #[must_use]
     pub fn of(sight: Sight<'_>) -> Snapshot {
         Snapshot {

@@ -35,7 +35,7 @@ pub struct QuorumView {
     pub fix_quorum: u32,
     /// The node that forced quorum.
     pub forced_by: Option<String>,
-    /// The line of descent of this cluster's state; `0` when quorum was never forced.
+    /// The lineage of this cluster's state; `0` when quorum was never forced.
     pub lineage: String,
     /// Every node, with a vote or without.
     pub voters: Vec<VoterView>,

@@ -35,7 +35,7 @@ pub struct Vantage {
     pub last_heard: BTreeMap<NodeId, Time>,
     /// How long after a node was declared down its groups wait until they start elsewhere.
     pub fence: Millis,
-    /// This life of the node was started with prevent quorum.
+    /// This incarnation of the node was started with prevent quorum.
     pub prevent_quorum: bool,
     /// How often the node's thread was busy for longer than some lengths of time.
     pub busy: Vec<u64>,
@@ -46,7 +46,6 @@ pub struct Vantage {
 pub struct Facts {
     /// Which node answers.
     pub node: NodeId,
-    /// Its name.
     pub name: String,
     /// Where its cluster log is.
     pub log_path: PathBuf,

@@ -8,14 +8,10 @@ use std::path::PathBuf;
 pub enum StoreError {
     /// Another process has the store open.
     #[error("the store in {folder} is in use by another process; stop that one first, or use another folder", folder = .folder.display())]
-    InUse {
-        /// The folder of the store.
-        folder: PathBuf,
-    },
+    InUse { folder: PathBuf },
     /// What is on the disk is not what was written.
     #[error("the store in {folder} is damaged ({what})", folder = .folder.display())]
     Damaged {
-        /// The folder of the store.
         folder: PathBuf,
         /// What was found.
         what: String,
@@ -27,9 +23,7 @@ pub enum StoreError {
         folder = .folder.display()
     )]
     OtherFormat {
-        /// The folder of the store.
         folder: PathBuf,
-        /// The format found.
         found: String,
         /// The format this program writes.
         known: String,
@@ -48,7 +42,6 @@ pub enum StoreError {
     /// opened again.
     #[error("the store in {folder} stopped after a failure ({reason}); remove the cause and start the node again", folder = .folder.display())]
     Stopped {
-        /// The folder of the store.
         folder: PathBuf,
         /// The failure that stopped it.
         reason: String,
@@ -58,17 +51,10 @@ pub enum StoreError {
     BadSize {
         /// What was too large.
         what: &'static str,
-        /// Its size.
         bytes: usize,
-        /// The limit.
         limit: usize,
     },
     /// An export file cannot be read back.
     #[error("{file}: {error}", file = .file.display())]
-    BadExport {
-        /// The file.
-        file: PathBuf,
-        /// What is wrong in it.
-        error: crate::reg_text::RegTextError,
-    },
+    BadExport { file: PathBuf, error: crate::reg_text::RegTextError },
 }

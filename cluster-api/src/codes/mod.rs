@@ -22,7 +22,7 @@ pub mod routing;
 pub mod win32;
 
 impl events::Event {
-    /// Can so many parameters be inserted into its sentence?
+    /// Whether the event's message accepts this many insertion parameters.
     #[must_use]
     pub fn takes(&self, parameters: usize) -> bool {
         parameters <= self.parameters.len() && (parameters > 0) != self.parameters.is_empty()

@@ -45,9 +45,7 @@ pub enum Scope {
 /// A registration.
 #[derive(Clone, Debug)]
 pub struct Interest {
-    /// What.
     pub filter: Filter,
-    /// Of whom.
     pub scope: Scope,
 }
 

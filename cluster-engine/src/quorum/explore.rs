@@ -29,11 +29,9 @@ pub enum ExploreFault {
 /// Voters that fail one after the other; the votes follow in between. All orders that lose the same number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OneByOne {
-    /// How many nodes fail.
     pub nodes_lost: u32,
     /// The witness fails too, at any place in the order.
     pub witness_lost: bool,
-    /// How many orders there are.
     pub orders: u32,
     /// In how many of them the cluster was still running before the last failure.
     pub reached: u32,
@@ -46,7 +44,6 @@ pub struct OneByOne {
 /// Voters that fail at the same moment. All sets that hold the same number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AtOnce {
-    /// How many nodes fail.
     pub nodes_lost: u32,
     /// The witness fails with them.
     pub witness_lost: bool,
@@ -83,7 +80,6 @@ pub struct Split {
 /// What a cluster survives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Table {
-    /// The quorum model.
     pub model: Model,
     /// The votes of the whole cluster, before anything fails.
     pub start: Votes,

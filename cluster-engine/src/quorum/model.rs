@@ -58,7 +58,7 @@ pub enum Model {
 pub struct UnknownModel(pub String);
 
 impl Model {
-    /// All of them.
+    /// Every quorum model.
     pub const ALL: [Model; 4] =
         [Model::NodeMajority, Model::NodeAndDiskMajority, Model::NodeAndFileShareMajority, Model::DiskOnly];
 
@@ -137,7 +137,6 @@ impl FromStr for Model {
 /// Somebody who can have a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Voter {
-    /// A node.
     Node(NodeId),
     /// The witness. The kind is part of who it is: a share that takes the place of a disk is another voter.
     Witness(Witness),
@@ -164,7 +163,6 @@ pub struct NodeVote {
 /// The vote of the witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessVote {
-    /// What it is.
     pub kind: Witness,
     /// `WitnessDynamicWeight`: its vote counts.
     pub dynamic: bool,
@@ -188,13 +186,11 @@ pub struct Votes {
 /// ERROR_CLUSTER_INVALID_NODE_WEIGHT.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum VotesFault {
-    /// Not one node.
     #[error("a cluster needs a node; name at least one")]
     NoNode,
     /// Nobody would vote, or the witness alone in a model of nodes.
     #[error("no node has a vote (NodeWeight 1), and {0} needs one that has; give a node its vote, or take DiskOnly")]
     NoNodeVote(Model),
-    /// More than there can be.
     #[error("{0} nodes are more than the {max} a cluster can have; take fewer", max = limits::NODES)]
     TooManyNodes(usize),
 }

@@ -124,7 +124,7 @@ pub fn leave(votes: &Votes, up: &BTreeSet<NodeId>, leaver: NodeId, witness_healt
 pub enum Change {
     /// This one votes from now on.
     Give(Voter),
-    /// This one votes no more.
+    /// This one no longer votes.
     Take(Voter),
 }
 

@@ -22,7 +22,7 @@ pub const MAX_TICKS: u32 = 1_000_000;
 pub struct ReplicaConfig {
     /// The id of this replica's store.
     pub id: VoterId,
-    /// Who stands first where no leader was lost follows from this and the term. Nothing else is random.
+    /// With the term, determines who campaigns first when no leader was lost. Nothing else is random.
     pub seed: u64,
     /// The lease: so long a follower stays with a silent leader, so long a leader goes on without a majority (up to
     /// twice this), so long a hand-over may take. More than `heartbeat_ticks`.
@@ -78,7 +78,6 @@ pub enum ReplicaError {
     Setting {
         /// The field of [`ReplicaConfig`].
         setting: &'static str,
-        /// What it was.
         value: u64,
         /// What it must be.
         must: &'static str,

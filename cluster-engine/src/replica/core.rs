@@ -298,7 +298,7 @@ impl Replica {
         self.applied
     }
 
-    /// How far its store reaches in what it never loses. A term that is on its way to the disk does not count.
+    /// The durable term and commit index of its store. A term that is still being written does not count.
     pub fn reach(&self) -> Reach {
         let term = if self.vote_write <= self.durable { self.promised.0 } else { 0 };
         Reach { term, index: self.applied }

@@ -31,19 +31,16 @@ pub enum Out {
     Persist {
         /// 1, 2, 3, ... since the start of this replica.
         n: u64,
-        /// The batch.
         writes: Vec<Write>,
     },
     /// Send a message. It may be lost, doubled, delayed or overtaken.
     Send {
         /// The receiver, equal to `message.to`.
         to: VoterId,
-        /// The message.
         message: RaftMessage,
     },
     /// An entry is committed and durable here: apply it. Each index comes once per start, without gaps.
     Committed {
-        /// Its place.
         index: u64,
         /// The term it was proposed in.
         term: u64,
@@ -55,7 +52,6 @@ pub enum Out {
     Restored(SnapshotImage),
     /// Who leads has changed, as far as this replica knows.
     Role {
-        /// Its term.
         term: u64,
         /// The leader, when one is known.
         leader: Option<VoterId>,
@@ -104,25 +100,19 @@ pub enum Refused {
     },
     /// A leader first has to commit an entry of its own term.
     #[error("the leader of term {term} has committed nothing yet; ask again in a moment")]
-    TooEarly {
-        /// Its term.
-        term: u64,
-    },
+    TooEarly { term: u64 },
     /// Proposals without content are not told apart from a leader's own empty entries.
     #[error("the proposal is empty; propose at least one byte")]
     EmptyProposal,
-    /// Too many bytes.
     #[error("{size} bytes are more than the {limit} that are allowed; split them")]
     TooLarge {
         /// What was asked.
         size: usize,
-        /// The limit.
         limit: usize,
     },
     /// Too much waits for a majority or for the disk.
     #[error("too many proposals wait for a majority or for the disk; ask again when some are committed")]
     Full,
-    /// Too many reads wait.
     #[error("{MAX_WAITING_READS} reads wait already; ask again in a moment")]
     TooManyReads,
     /// The same context is still waiting.
@@ -140,7 +130,6 @@ pub enum Refused {
     /// A learner lags behind. Promoted now, it could block the others.
     #[error("{id} has {matched} of {last} entries or is silent; promote it when it has caught up")]
     LearnerBehind {
-        /// The learner.
         id: VoterId,
         /// What it has.
         matched: u64,
@@ -174,6 +163,6 @@ impl From<ChangeFault> for Refused {
     }
 }
 
-/// Where a proposal stands in the log. It is committed when an entry with this index **and** this term comes out; another
+/// Where a proposal is in the log. It is committed when an entry with this index **and** this term comes out; another
 /// term at the index means it was lost.
 pub type Proposed = Position;

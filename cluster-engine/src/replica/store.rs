@@ -35,13 +35,11 @@ pub struct HardState {
     pub commit: u64,
 }
 
-/// How far a store reaches, in what it never loses: the newest term that it has promised to keep to, and the last entry
-/// that is committed and durable in it. Only a store that was put back to an earlier state ever reaches less far than before.
+/// A store's high-water marks: its durable term, and its last committed, durable entry. They decrease only if the store
+/// is rolled back.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Reach {
-    /// The term.
     pub term: u64,
-    /// The index of the entry.
     pub index: u64,
 }
 
@@ -52,7 +50,7 @@ impl Reach {
         self.term >= earlier.term && self.index >= earlier.index
     }
 
-    /// As far as both together.
+    /// The maximum of both, field by field.
     #[must_use]
     pub fn and(self, other: Reach) -> Reach {
         Reach { term: self.term.max(other.term), index: self.index.max(other.index) }
@@ -62,7 +60,7 @@ impl Reach {
 /// What a node remembers of the store of another one.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Remembered {
-    /// The newest life of a service that spoke for it.
+    /// The newest incarnation of a service that spoke for it.
     pub incarnation: u64,
     /// How far it has reached.
     pub reach: Reach,
@@ -86,7 +84,6 @@ pub struct LogEntry {
     pub index: u64,
     /// The term of the leader that wrote it.
     pub term: u64,
-    /// What it carries.
     pub body: EntryBody,
 }
 
@@ -148,12 +145,7 @@ pub enum StoreFault {
     },
     /// Terms never fall from one entry to the next.
     #[error("log entry {index} has term {term}, less than the entry before it; rebuild this store from its peers")]
-    TermFalls {
-        /// The entry.
-        index: u64,
-        /// Its term.
-        term: u64,
-    },
+    TermFalls { index: u64, term: u64 },
     /// The hard state is older than the log, so promises have been lost.
     #[error("the store remembers term {hard} but its log reaches term {log}; rebuild it from its peers under a new id")]
     TermForgotten {
@@ -175,7 +167,6 @@ pub enum StoreFault {
     Voters {
         /// The snapshot.
         index: u64,
-        /// What is wrong.
         fault: VotersFault,
     },
     /// An index or a term beyond [`MAX_POSITION`].
@@ -213,7 +204,7 @@ impl Stored {
         self.entries.last().map_or(self.snapshot.index, |entry| entry.index)
     }
 
-    /// How far a life reaches that begins with this store.
+    /// The [`Reach`] of an incarnation that starts from this store.
     pub fn reach(&self) -> Reach {
         Reach { term: self.hard.term, index: self.last_index() }
     }

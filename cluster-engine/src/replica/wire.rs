@@ -29,7 +29,6 @@ pub enum MessageKind {
     AppendResponse,
     /// A candidate asks for a vote.
     RequestVote,
-    /// The answer.
     RequestVoteResponse,
     /// Leader to a follower that is too far behind: the whole state.
     Snapshot,
@@ -41,18 +40,14 @@ pub enum MessageKind {
     TimeoutNow,
     /// Would you vote for me? Asked before the term is raised.
     RequestPreVote,
-    /// The answer.
     RequestPreVoteResponse,
 }
 
 /// One message between two replicas. Fields that a kind does not use are zero or empty.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug)]
 pub struct RaftMessage {
-    /// What it is.
     pub kind: MessageKind,
-    /// The receiver.
     pub to: VoterId,
-    /// The sender.
     pub from: VoterId,
     /// The sender's term (of a pre-vote: the term it would stand in). Never 0.
     pub term: u64,
@@ -82,7 +77,6 @@ pub enum Rejected {
     /// It is for somebody else.
     #[error("the message is for {to}, this is {me}; the sender's address book is out of date")]
     NotForUs {
-        /// Whom it is for.
         to: VoterId,
         /// Who got it.
         me: VoterId,
@@ -95,17 +89,11 @@ pub enum Rejected {
     OutOfRange {
         /// The field of [`RaftMessage`].
         field: &'static str,
-        /// What it was.
         value: u64,
     },
     /// A field is filled that this kind does not have, or is missing.
     #[error("{kind:?} with {fault}; the sender runs another version or is damaged")]
-    Malformed {
-        /// The kind.
-        kind: MessageKind,
-        /// What is wrong.
-        fault: &'static str,
-    },
+    Malformed { kind: MessageKind, fault: &'static str },
     /// The voters of a snapshot are unusable.
     #[error("the voters of the snapshot are unusable: {0}")]
     Voters(#[from] VotersFault),
@@ -114,17 +102,13 @@ pub enum Rejected {
         "the message speaks of entry {index}, the log ends at {last}; the sender mistakes this replica for another"
     )]
     BeyondLog {
-        /// The entry.
         index: u64,
         /// The last entry here.
         last: u64,
     },
     /// It contradicts what is committed here. Two clusters have met, or a store was damaged.
     #[error("entry {index} is committed here with another term; the sender belongs to another history")]
-    Contradicts {
-        /// The entry.
-        index: u64,
-    },
+    Contradicts { index: u64 },
     /// The sender is no member.
     #[error("{0} is not a member and has nothing to answer")]
     Stranger(VoterId),

@@ -26,7 +26,7 @@ pub(super) const SINGLE: u32 = SINGLE_CLUSTER_INSTANCE | SINGLE_GROUP_INSTANCE;
 pub const VETO_DRAIN: u32 = 0x4_0000;
 
 impl Resource {
-    /// Has it said so?
+    /// Whether the library has reported this characteristic.
     #[must_use]
     pub fn is_said_to(&self, characteristic: u32) -> bool {
         self.config.characteristics & characteristic != 0

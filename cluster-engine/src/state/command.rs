@@ -24,9 +24,8 @@ use crate::{Guid, Lineage, NodeId, RequestId};
 pub struct Proposal {
     /// Whose request it is. A proposal whose id was applied before has no effect.
     pub id: RequestId,
-    /// The proposer has heard the outcome of every request of this life below this number.
+    /// The proposer has heard the outcome of every request of this incarnation below this number.
     pub done_below: u64,
-    /// What to do.
     pub command: Command,
 }
 
@@ -100,17 +99,18 @@ pub enum Command {
     // ---- nodes ----
     /// A new node, or a known one that comes with an empty store: gives it an id and a voter id.
     AddNode { name: String, address: String },
-    /// The service of a node is up, with nothing of its earlier life left running.
+    /// The service of a node is up, with nothing of its earlier incarnation left running.
     NodeStarted { node: NodeId, incarnation: u64, address: String, version: String },
     /// The service of a node is going to stop. `drain`: its groups move away first (DrainOnShutdown).
     NodeLeaving { node: NodeId, incarnation: u64, drain: bool },
     /// The service of a node stops now; nothing of it runs any more.
     NodeLeft { node: NodeId, incarnation: u64 },
-    /// The leader heard nothing of that life of the node for the threshold.
+    /// The leader heard nothing of that incarnation of the node for the threshold.
     NodeDown { node: NodeId, incarnation: u64 },
-    /// The fence delay after the fall at log index `down_at` is over: nothing of that life of the node can be running.
+    /// The fence delay after the fall at log index `down_at` is over: nothing of that incarnation of the node can be
+    /// running.
     NodeFenced { node: NodeId, incarnation: u64, down_at: u64 },
-    /// That life of the node lost the quorate leader, terminated all its resources, and is back.
+    /// That incarnation of the node lost the quorate leader, terminated all its resources, and is back.
     ResourcesLost { node: NodeId, incarnation: u64 },
     /// PauseClusterNode(Ex).
     PauseNode { node: NodeId, drain: bool, target: Option<NodeId> },
@@ -125,11 +125,11 @@ pub enum Command {
     SetQuorum { resource: Option<Guid>, kind: Witness, size: u32, path: String },
     /// The witness votes on this node from now on.
     WitnessHosted { node: NodeId, incarnation: u64, voter: VoterId, epoch: u64 },
-    /// The witness votes on this node no more.
+    /// The witness no longer votes on this node.
     WitnessLeft { node: NodeId, epoch: u64 },
     /// The store of this voter is gone from the device: the witness gets a new id.
     RenewWitness { voter: VoterId },
-    /// This node was started with force quorum: its database is authoritative, in a new line of descent.
+    /// This node was started with force quorum: its database is authoritative, in a new lineage.
     QuorumForced { node: NodeId, incarnation: u64, lineage: Lineage },
     /// All of these in order, or none: a refusal of one takes back those before it.
     Together { commands: Vec<Command> },
@@ -151,7 +151,7 @@ pub enum Command {
     /// the text has becomes what it is there, and what it has beyond that is deleted.
     Import { text: Batch, exact: bool },
     // ---- every kind of object ----
-    /// SetClusterName, SetClusterNetworkName and their kin.
+    /// SetClusterName, SetClusterNetworkName and related functions.
     Rename { object: Object, name: String },
     /// Sets or (with `None`) deletes private properties, all or none.
     SetPrivate { object: Object, values: Vec<(String, Option<Value>)> },
@@ -164,7 +164,7 @@ pub enum Command {
     AddToSet { set: Object, group: Guid, domains: Option<(u32, u32)> },
     /// ClusterRemoveGroupFromGroupSet (`None`: the one it is in), ClusterRemoveGroupFromAffinityRule.
     RemoveFromSet { set: Option<Object>, group: Guid },
-    /// AddClusterGroupDependency, SetClusterGroupSetDependencyExpression and their kin.
+    /// AddClusterGroupDependency, SetClusterGroupSetDependencyExpression and related functions.
     SetProviders { dependent: Object, change: Providers },
     // ---- more ----
     /// SetClusterNetworkPriorityOrder.
@@ -176,7 +176,7 @@ pub enum Command {
     // New commands stand at the end, with a level of their own (`functional_level`): logs are read by place.
     /// The node starts, and found no member alive when it had applied everything up to `seen`: the cluster starts with it.
     ClusterStarts { node: NodeId, seen: u64 },
-    /// That life of the node had no lease for a while, and is back with these resources still running.
+    /// That incarnation of the node had no lease for a while, and is back with these resources still running.
     NodeReturned { node: NodeId, incarnation: u64, running: Vec<Guid> },
     /// SignalFailure of the library on the owner node: the application inside a resource has failed, with this code of its own.
     EmbeddedFailure { resource: Guid, code: u32 },
@@ -190,7 +190,7 @@ pub enum Command {
     UpdateLevel { perform: bool },
 }
 
-/// What to do with the groups that a pause has driven off, when the node is resumed.
+/// What to do with the groups that a pause has moved away, when the node is resumed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failback {
     /// 0: leave them where they are.
@@ -205,9 +205,7 @@ pub enum Failback {
 /// How what a group or a group set depends on changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Providers {
-    /// One more.
     Add(Object),
-    /// One less.
     Remove(Object),
     /// All that the expression names, in the text form of reference 03.4, with names or ids.
     All(String),
@@ -222,7 +220,6 @@ pub enum Answer {
     Pending,
     /// The ids of a node that was added.
     Node {
-        /// Its node id.
         node: NodeId,
         /// The id of its store as a voter.
         voter: VoterId,

@@ -371,7 +371,6 @@ impl ResourceConfig {
 pub struct TypeConfig {
     /// Exact name.
     pub name: String,
-    /// Display name.
     pub display_name: String,
     /// `DllName`.
     pub dll_name: String,

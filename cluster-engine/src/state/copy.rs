@@ -16,12 +16,11 @@ use crate::{Guid, Lineage, NodeId};
 /// The keys below which paths are looked for.
 const WITH_PATHS: [&str; 2] = ["Resources", "ResourceTypes"];
 
-/// What the cluster of a copy is.
+/// The identity of a new cluster that is made from a copied store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnCluster {
-    /// Its id.
     pub id: Guid,
-    /// Its line of descent; greater than that of the copy.
+    /// Its lineage; greater than that of the copy.
     pub lineage: Lineage,
     /// The node whose store this is.
     pub node: NodeId,

@@ -21,9 +21,7 @@ const NAME_CHARS: usize = 15;
 pub struct CoreSpec {
     /// Ids of the address and of the name, made by the caller.
     pub ids: [Guid; 2],
-    /// The address.
     pub address: String,
-    /// Its subnet mask.
     pub subnet_mask: String,
 }
 

@@ -8,7 +8,7 @@ use super::limits;
 use crate::Guid;
 use crate::{Refusal, code};
 
-/// What a resource depends on. Every set needs at least one online provider. No provider stands in it twice.
+/// What a resource depends on. Every set needs at least one online provider. No provider is in it twice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Expression {
     sets: Vec<Vec<Guid>>,
@@ -72,7 +72,7 @@ impl Expression {
         Ok(Expression { sets })
     }
 
-    /// Reads the normal form that stands in the registry. What cannot be read counts as no dependency.
+    /// Reads the normal form that is in the registry. What cannot be read counts as no dependency.
     #[must_use]
     pub fn from_stored(text: &str) -> Expression {
         let by_id = |id: &str| id.parse().map_err(|()| Refusal::new(code::ERROR_RESOURCE_NOT_FOUND, "not an id"));
@@ -96,12 +96,12 @@ impl Expression {
     }
 }
 
-/// Would `dependent` with `expression` close a circle or make the tree deeper than allowed?
+/// Would `dependent` with `expression` create a cycle or make the tree deeper than allowed?
 ///
 /// `all` gives what each resource of the group depends on now.
 ///
 /// # Errors
-/// 1059 for a circle, 5929 for more than 100 levels.
+/// 1059 for a cycle, 5929 for more than 100 levels.
 pub fn check_shape(dependent: Guid, expression: &Expression, all: &BTreeMap<Guid, Expression>) -> Result<(), Refusal> {
     let providers = |id: Guid| -> Vec<Guid> {
         if id == dependent {

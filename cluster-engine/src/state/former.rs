@@ -18,7 +18,7 @@ use crate::{Guid, Millis, Time};
 /// After so many of the longer detection times every node that is in contact has applied a change.
 const HEARD_AFTER: u64 = 2;
 
-/// The longer spans, and until when they count at least.
+/// Timeouts that were recently shortened: their previous values, and until when those still apply.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Former {
     /// The detection time.
@@ -28,7 +28,7 @@ pub struct Former {
 }
 
 impl ClusterState {
-    /// After how long without a word a silent node can hold no lease; fences count with it.
+    /// How long a node must be silent before its lease has certainly expired. Fencing uses this.
     #[must_use]
     pub fn longest_detection(&self) -> Millis {
         let former = self.later.former.detection.map_or(Millis(0), |(span, _)| span);

@@ -29,11 +29,10 @@ pub struct FunctionalLevel(pub u32);
 /// What a level consists of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Release {
-    /// The level.
     pub level: FunctionalLevel,
     /// The first version of Wolfden that reaches it.
     pub program: &'static str,
-    /// So many kinds of [`Command`] there are at this level.
+    /// The number of [`Command`] variants at this level.
     pub commands: u32,
 }
 
@@ -41,9 +40,9 @@ pub struct Release {
 pub const LEVELS: &[Release] = &[Release { level: FunctionalLevel(3), program: "0.1.0", commands: 65 }];
 
 impl FunctionalLevel {
-    /// That of clusters that never raised theirs.
+    /// The level of a cluster that has never raised it.
     pub const FIRST: FunctionalLevel = LEVELS[0].level;
-    /// How far this program reaches.
+    /// The highest level that this program supports.
     pub const OWN: FunctionalLevel = LEVELS[LEVELS.len() - 1].level;
 
     /// The level from which on a command may be proposed.
@@ -99,7 +98,7 @@ impl Programs {
         Programs { level: FunctionalLevel::OWN, ..Programs::default() }
     }
 
-    /// How far the program of a node reaches.
+    /// The highest level that a node's program supports.
     #[must_use]
     pub fn reach(&self, node: NodeId) -> FunctionalLevel {
         self.reach.get(&node).copied().unwrap_or_default()
@@ -149,7 +148,7 @@ impl ClusterState {
         Err(Refusal::new(code::ERROR_CLUSTER_INCOMPATIBLE_VERSIONS, text).fact("Level", needed))
     }
 
-    /// Does a node run a program that reaches further than the cluster (MixedMode)?
+    /// Whether any node's program supports a higher level than the cluster's (MixedMode).
     #[must_use]
     pub fn has_newer_programs(&self) -> bool {
         self.later.programs.reach.values().any(|reach| *reach > self.later.programs.level)

@@ -21,7 +21,7 @@ use crate::{Component, Guid, Level, Millis, NodeId, Refusal, Time};
 const VIRTUAL_MACHINE: u32 = 111;
 
 impl ClusterState {
-    /// How long a group may run without anybody's watch.
+    /// How long a group may run unmonitored on an isolated node.
     #[must_use]
     pub fn resilience(&self, group: &Group) -> Millis {
         let has_quorum = || self.quorum_resource().is_some_and(|r| r.group == group.id);

@@ -37,7 +37,6 @@ pub enum NetworkState {
     Down = 1,
     /// Some nodes do not hear each other on it although no interface of theirs has failed.
     Partitioned = 2,
-    /// It works.
     Up = 3,
 }
 

@@ -32,9 +32,7 @@ const METRICS: [u32; 2] = [1_000, 10_000];
 /// A network, as the nodes use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Network {
-    /// Its id.
     pub id: Guid,
-    /// Its name.
     pub name: String,
     /// Property Role: 0 none, 1 nodes, 2 clients, 3 both.
     pub role: u32,
@@ -47,7 +45,6 @@ pub struct Network {
 /// The interface of a node on a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interface {
-    /// Its name.
     pub name: String,
     /// The address of the node there.
     pub address: String,
@@ -104,7 +101,7 @@ impl Subnet {
         dotted(self.mask)
     }
 
-    /// So many bits are the same in all of its addresses.
+    /// The length of the subnet prefix, in bits.
     #[must_use]
     pub fn prefix_length(&self) -> u32 {
         self.mask.count_ones()

@@ -15,21 +15,15 @@ const SUGGESTIONS: usize = 12;
 /// An object of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Object {
-    /// The cluster.
     Cluster,
-    /// A node.
     Node(NodeId),
-    /// A group.
     Group(Guid),
-    /// A resource.
     Resource(Guid),
     /// A type, by name.
     ResourceType(String),
-    /// A network.
     Network(Guid),
     /// The interface of a node on a network.
     NetInterface(Guid),
-    /// A set of groups.
     GroupSet(Guid),
     /// An affinity rule, by name.
     AffinityRule(String),
@@ -162,8 +156,8 @@ impl ClusterState {
         }
     }
 
-    /// An object by name or id, as `OpenClusterResource` and its kin find them (reference 08.1): without regard to case, and by
-    /// its name first. A resource type has a second name, which is shown to people.
+    /// An object by name or id, as `OpenClusterResource` and related functions find them (reference 08.1): without
+    /// regard to case, and by its name first. A resource type has a second name, which is shown to people.
     ///
     /// # Errors
     /// [`ClusterState::missing`].

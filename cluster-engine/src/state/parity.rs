@@ -5,23 +5,23 @@
 
 use super::property::Kind;
 
-/// What a property is good for.
+/// How far a property is supported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Support {
-    /// It has its effect, or tells the truth; shown by this file.
+    /// It takes effect, or reports the true value; the named file demonstrates that.
     Works(&'static str),
-    /// It is checked, kept and returned; why nothing follows from it.
+    /// It is validated, stored and returned, but has no effect, for the given reason.
     Kept(&'static str),
 }
 
-/// A common property and its standing.
+/// A common property and how far it is supported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parity {
     /// Of which kind of object.
     pub object: Kind,
     /// Its name, as in the table of properties.
     pub name: &'static str,
-    /// What it is good for.
+    /// How far it is supported.
     pub participation: Support,
 }
 

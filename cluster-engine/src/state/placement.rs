@@ -25,7 +25,6 @@ pub struct Decision {
 /// What was thought of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    /// Which node.
     pub node: NodeId,
     /// Its display name.
     pub name: String,

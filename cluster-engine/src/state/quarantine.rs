@@ -53,7 +53,7 @@ impl ClusterState {
         ];
     }
 
-    /// Why a node may not be a member now.
+    /// Whether the node is in quarantine now.
     #[must_use]
     pub fn is_quarantined(&self, id: NodeId) -> bool {
         self.nodes.get(&id).is_some_and(|n| n.quarantined_until.is_some())

@@ -30,7 +30,7 @@ pub struct Quorum {
     pub model: Model,
     /// Voters and learners of the log at the last entry applied.
     pub voters: Voters,
-    /// The line of descent of this state; raised by force quorum.
+    /// The lineage of this state; raised by force quorum.
     pub lineage: Lineage,
     /// FixQuorum: this node forced quorum, and quorum settings are ignored until the normal vote count is there again.
     pub forced_by: Option<NodeId>,
@@ -46,7 +46,6 @@ pub struct Quorum {
 pub struct WitnessState {
     /// The quorum resource.
     pub resource: Guid,
-    /// What it is.
     pub kind: Witness,
     /// The id of its store as a voter. Belongs to one lifetime of that store.
     pub voter: VoterId,
@@ -59,11 +58,9 @@ pub struct WitnessState {
 /// Where the witness votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessHost {
-    /// On which node.
     pub node: NodeId,
     /// The ownership epoch.
     pub epoch: u64,
-    /// Since when.
     pub since: Time,
 }
 

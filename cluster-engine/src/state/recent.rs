@@ -63,7 +63,7 @@ impl Recent {
         self.last
     }
 
-    /// All of them.
+    /// The retained notices, oldest first.
     pub fn notices(&self) -> impl Iterator<Item = Notice> + '_ {
         self.notices.values().filter_map(|bytes| postcard::from_bytes(bytes).ok())
     }

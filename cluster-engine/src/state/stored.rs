@@ -49,7 +49,7 @@ pub struct Later {
     /// Resources that run although the application inside has failed.
     #[serde(with = "appended")]
     pub failed_inside: BTreeSet<Guid>,
-    /// Spans that were longer a moment ago.
+    /// Previous values of timeouts that were recently shortened.
     #[serde(with = "appended")]
     pub former: Former,
     /// What happened lately.

@@ -43,7 +43,6 @@ pub struct Update {
 pub enum Delta {
     /// It is new; its first properties are not told apart.
     Added,
-    /// It is gone.
     Deleted,
     /// The cluster or a resource has another name. [`Delta::Properties`] follows.
     Renamed,

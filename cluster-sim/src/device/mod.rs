@@ -36,7 +36,7 @@ pub struct Epoch {
     pub number: u64,
     /// Whose it is.
     pub node: NodeId,
-    /// In which life of its service.
+    /// In which incarnation of its service.
     pub life: u64,
 }
 
@@ -49,8 +49,8 @@ pub struct Device {
     pub record: Record,
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
-    /// The witness's stores by epoch, complete ones only: a copy that is being made does not count. By line of descent
-    /// too, because two that were forced at the same time give the same id to different voters.
+    /// The witness's stores by epoch, complete ones only: a copy that is being made does not count. By lineage too,
+    /// because two that were forced at the same time give the same id to different voters.
     pub stores: BTreeMap<(Lineage, VoterId), BTreeMap<u64, Stored>>,
     /// How the reservation is defended and challenged.
     pub terms: Terms,

@@ -11,7 +11,7 @@ use cluster_engine::NodeId;
 /// How often a challenger looks within one interval, and how often a defence that failed is tried again.
 pub const LOOKS_PER_INTERVAL: u64 = 5;
 
-/// How a device is fought for, ms.
+/// The timing of arbitration for a device, in ms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Terms {
     /// The owner defends once per interval.
@@ -47,16 +47,16 @@ pub struct Record {
 pub struct Holder {
     /// The machine.
     pub node: NodeId,
-    /// Which life of its service the monitor belongs to that won it.
+    /// Which incarnation of its service the monitor belongs to that won it.
     pub life: u64,
-    /// The serial number with which it won: differs for every reign.
+    /// The serial number with which it won: differs for every ownership.
     pub reign: u64,
     /// Raised with each defence.
     pub defence: u64,
 }
 
 impl Record {
-    /// Makes this life the holder, if nobody wrote since `decided_on`. The reign's number.
+    /// Makes this incarnation the holder, if nobody wrote since `decided_on`. The ownership's number.
     pub fn take(&mut self, node: NodeId, life: u64, decided_on: u64) -> Option<u64> {
         if self.serial != decided_on {
             return None;
@@ -66,7 +66,7 @@ impl Record {
         Some(self.serial)
     }
 
-    /// Raises the defence counter of a reign. False: the reign is over.
+    /// Raises the defence counter of an ownership. False: the ownership is over.
     pub fn defend(&mut self, reign: u64) -> bool {
         match &mut self.holder {
             Some(holder) if holder.reign == reign => {
@@ -78,7 +78,7 @@ impl Record {
         }
     }
 
-    /// Ends a reign, if it is the present one.
+    /// Ends an ownership, if it is the present one.
     pub fn release(&mut self, reign: u64) {
         if self.holder.is_some_and(|h| h.reign == reign) {
             self.holder = None;
@@ -113,7 +113,7 @@ pub struct Challenge {
 }
 
 impl Challenge {
-    /// By this life of a machine.
+    /// By this incarnation of a machine.
     #[must_use]
     pub fn new(node: NodeId, life: u64) -> Challenge {
         Challenge { node, life, watched: None }
@@ -150,7 +150,7 @@ impl Challenge {
 /// The holder's own watch over its promise to defend.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Defence {
-    /// The reign that it belongs to.
+    /// The ownership that it belongs to.
     pub reign: u64,
     /// The holder's steady clock when the last defence that reached the device was begun, ms.
     pub last: u64,

@@ -22,7 +22,6 @@ use crate::world::{Seen, World};
 /// A promise that was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
-    /// Its name.
     pub invariant: &'static str,
     /// What was seen.
     pub what: String,
@@ -45,30 +44,19 @@ pub struct Look<'a> {
     pub seen: &'a [Seen],
 }
 
-/// All of them, with what they remember.
+/// All invariant checkers, with their state.
 #[derive(Debug, Default)]
 pub struct Invariants {
-    /// `one_host`
     pub one_host: one_host::OneHost,
-    /// `same_state`
     pub same_state: same_state::SameState,
-    /// `acknowledged_is_kept`
     pub acknowledged: acknowledged_is_kept::Acknowledged,
-    /// `refusal_changes_nothing`
     pub refusals: refusal_changes_nothing::RefusalChangesNothing,
-    /// `one_reply`
     pub one_reply: one_reply::OneReply,
-    /// `one_quorum`
     pub one_quorum: one_quorum::OneQuorum,
-    /// `only_forward`
     pub only_forward: only_forward::OnlyForward,
-    /// `owner_durable`
     pub owner_durable: owner_durable::OwnerDurable,
-    /// `pending_bounded`
     pub pending_bounded: pending_bounded::PendingBounded,
-    /// `threshold_kept`
     pub threshold_kept: threshold_kept::ThresholdKept,
-    /// `majority_keeps`
     pub majority_keeps: majority_keeps::MajorityKeeps,
     looked: usize,
     looked_facts: usize,

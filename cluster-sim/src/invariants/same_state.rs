@@ -9,7 +9,7 @@ use cluster_engine::{Lineage, LogPlace, Notice};
 use super::{Broken, Look};
 use crate::world::{Seen, World};
 
-/// Remembers what was told at each place of the log.
+/// Remembers what was reported at each place of the log.
 #[derive(Debug, Default)]
 pub struct SameState {
     told: BTreeMap<(Lineage, LogPlace), Arc<Notice>>,

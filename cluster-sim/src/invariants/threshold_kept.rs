@@ -17,8 +17,8 @@ const CLOCKS_OFF: Millis = Millis(6_000);
 /// Failures are not forgotten for their age within this part of RestartPeriod, even by clocks that race.
 const SOON: u64 = 4;
 
-/// Remembers restarts and failovers by name, of each line of descent by itself: where quorum is forced, a past begins that
-/// may know less of them, and the former one may go on elsewhere.
+/// Remembers restarts and failovers by name, per lineage: a forced quorum may start from a state that knows fewer of
+/// them, while the old lineage continues elsewhere.
 #[derive(Debug, Default)]
 pub struct ThresholdKept {
     restarts: BTreeMap<(Lineage, String), VecDeque<Time>>,

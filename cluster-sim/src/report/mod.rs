@@ -28,9 +28,8 @@ use crate::scenario::{Report, Verdict};
 pub struct Played {
     /// The file, as the user named it.
     pub file: String,
-    /// What stands in it.
+    /// What is in it.
     pub text: String,
-    /// How it went.
     pub report: Report,
     /// The expected log in the file was replaced.
     pub updated: bool,

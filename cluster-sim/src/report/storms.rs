@@ -57,8 +57,8 @@ pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
     format!("{object}\n")
 }
 
-/// Virtual time that a storm lasted at least, in ms of all its nodes together: its safety and its liveness phase. Building
-/// the cluster is not counted, and a storm that broke off not at all.
+/// Virtual time that a storm lasted at least, in ms of all its nodes together: its safety and its liveness phase.
+/// Building the cluster is not counted, and a storm that was aborted not at all.
 #[must_use]
 pub fn node_ms(outcome: &Outcome) -> u64 {
     match outcome.broken {

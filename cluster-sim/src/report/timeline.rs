@@ -25,7 +25,7 @@ pub struct Timeline {
     pub votes: Vec<(u64, Vec<String>)>,
     /// Where the witness votes, if there ever was one.
     pub witness: Option<Lane>,
-    /// What is cut: wires, storage paths. Empty when nothing ever was.
+    /// What is cut: links, storage paths. Empty when nothing ever was.
     pub cuts: Vec<Lane>,
     /// The groups in order, those of the core last.
     pub groups: Vec<Lane>,
@@ -33,7 +33,7 @@ pub struct Timeline {
     pub entries: Vec<Entry>,
     /// The line of the script, from 1, on which an entry stands that is an act.
     pub act_lines: BTreeMap<usize, usize>,
-    /// The last thing that was told, ms since the story began.
+    /// The last thing that was reported, ms since the story began.
     pub end_ms: u64,
 }
 
@@ -43,7 +43,6 @@ pub const WITNESS: &str = "witness";
 /// One node, group or other thing over time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lane {
-    /// Its name.
     pub name: String,
     /// What it was, without gaps from the beginning; the last one has no end.
     pub spans: Vec<Span>,

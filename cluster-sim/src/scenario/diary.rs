@@ -34,19 +34,19 @@ impl Diary {
         self.began
     }
 
-    /// When anything was told last.
+    /// When anything was reported last.
     #[must_use]
     pub fn last(&self) -> Time {
         self.last
     }
 
-    /// How often an event was told since the beginning; of one node, by it or about it.
+    /// How often an event was reported since the beginning; of one node, by it or about it.
     #[must_use]
     pub fn count(&self, event: u32, at: Option<&str>) -> usize {
         self.notices().filter(|told| told.event == Some(event) && at.is_none_or(|node| told.is_at(node))).count()
     }
 
-    /// How often a step of an arbitration was told since the beginning.
+    /// How often a step of an arbitration was reported since the beginning.
     #[must_use]
     pub fn count_steps(&self, step: ArbitrationStep, at: Option<&str>) -> usize {
         self.notices().filter(|told| told.step == Some(step) && at.is_none_or(|node| told.is_at(node))).count()
@@ -59,7 +59,7 @@ impl Diary {
         })
     }
 
-    /// What was told so far, in the order of time.
+    /// What was reported so far, in the order of time.
     #[must_use]
     pub fn entries(&self) -> &[Entry] {
         &self.entries
@@ -91,8 +91,8 @@ impl Diary {
         }
     }
 
-    /// Something was told, perhaps a while ago: entries are kept in the order of time, and what was told before the story
-    /// began is none.
+    /// Something was reported, perhaps a while ago: entries are kept in the order of time, and what was reported before
+    /// the story began is none.
     pub fn told(&mut self, at: Time, place: Option<LogPlace>, told: Told, why: Vec<String>) {
         if place.is_some_and(|place| !self.told.insert(place)) || self.began.is_some_and(|began| at < began) {
             return;

@@ -14,7 +14,6 @@ const INDENT: &str = "                        ";
 pub struct Entry {
     /// When, ms since the story began.
     pub at_ms: u64,
-    /// What.
     pub said: Said,
     /// The reasons that were given.
     pub why: Vec<String>,
@@ -29,7 +28,6 @@ pub enum Said {
     Answer {
         /// It was a refusal.
         is_refusal: bool,
-        /// In words.
         text: String,
     },
     /// A node or the cluster told something.
@@ -49,7 +47,6 @@ pub struct Told {
     pub about: Option<String>,
     /// The step of an arbitration that it is.
     pub step: Option<ArbitrationStep>,
-    /// The sentence.
     pub text: String,
 }
 
@@ -105,7 +102,7 @@ impl Said {
 }
 
 impl Entry {
-    /// As it stands in the log.
+    /// As it is in the log.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let text = match &self.said {

@@ -93,7 +93,6 @@ pub enum Verdict {
 /// What [`run`] answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// How it went.
     pub verdict: Verdict,
     /// How things stood when the story began; `None`: it did not.
     pub opening: Option<Opening>,

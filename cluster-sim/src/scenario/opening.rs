@@ -16,13 +16,11 @@ pub struct Opening {
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeOpening {
-    /// Its name.
     pub name: String,
     /// The cluster counts it as up.
     pub is_member: bool,
     /// It is in contact with a majority.
     pub is_quorate: bool,
-    /// It is paused.
     pub is_paused: bool,
     /// It has a vote in force.
     pub has_vote: bool,
@@ -31,11 +29,8 @@ pub struct NodeOpening {
 /// A group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupOpening {
-    /// Its name.
     pub name: String,
-    /// Its owner.
     pub owner: Option<String>,
-    /// Its resources and their states.
     pub resources: Vec<(String, ResourceState)>,
 }
 

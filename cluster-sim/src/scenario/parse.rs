@@ -192,15 +192,12 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
 /// What there is in a cluster, for lines about it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Names {
-    /// Nodes.
     pub nodes: Vec<String>,
-    /// Groups.
     pub groups: Vec<String>,
     /// Resources, quorum devices included.
     pub resources: Vec<String>,
     /// Quorum devices.
     pub devices: Vec<(String, Witness)>,
-    /// Networks.
     pub networks: Vec<String>,
 }
 

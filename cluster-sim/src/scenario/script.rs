@@ -22,7 +22,6 @@ pub struct Step {
     pub line: usize,
     /// As it was written, without comment.
     pub text: String,
-    /// What it means.
     pub kind: StepKind,
 }
 
@@ -38,15 +37,9 @@ pub enum StepKind {
     /// Something is done.
     Act(Act),
     /// Something is asked for and must be refused with this Win32 code.
-    Refused {
-        /// The code.
-        code: u32,
-        /// What is asked.
-        order: Order,
-    },
+    Refused { code: u32, order: Order },
     /// Waits until a condition holds.
     Until {
-        /// Which.
         condition: Condition,
         /// How long at most.
         within: Millis,
@@ -62,18 +55,16 @@ pub enum StepKind {
 pub enum Preparation {
     /// The cluster: `n1`, `n2` and so on.
     Nodes {
-        /// How many.
         count: u32,
         /// What chance is drawn from.
         seed: u64,
         /// The time of day, in minutes since midnight, at which the cluster is formed.
         clock: Option<u32>,
-        /// Networks by which all of them are wired.
+        /// Networks by which all of them are connected.
         networks: u32,
     },
     /// A group, offline.
     Group {
-        /// Its name.
         name: String,
         /// Its first owner.
         on: String,
@@ -84,9 +75,7 @@ pub enum Preparation {
     },
     /// A resource, offline.
     Resource {
-        /// Its name.
         name: String,
-        /// Its group.
         group: String,
         /// Its dependency expression; empty: none.
         depends: String,
@@ -97,9 +86,7 @@ pub enum Preparation {
     },
     /// A quorum device: a resource in the Cluster Group that can be arbitrated for. It is online when this is done.
     Device {
-        /// Its name.
         name: String,
-        /// What it is.
         kind: Witness,
         /// Of a disk: how often its owner defends it. Of a share: how long one who does not own it waits.
         /// `None`: [`DISK_INTERVAL`], [`SHARE_DELAY`].
@@ -138,7 +125,6 @@ pub enum Act {
 /// Something that an administrator asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
-    /// What.
     pub what: Request,
     /// At which node; `None`: at one that answers, preferably in quorum.
     pub from: Option<String>,
@@ -149,56 +135,45 @@ pub struct Order {
 pub enum Request {
     /// Bring a group or a resource online.
     Online {
-        /// Which.
         name: String,
         /// A group: on this node.
         on: Option<String>,
     },
     /// Take a group or a resource offline.
     Offline {
-        /// Which.
         name: String,
         /// A resource: terminate it.
         force: bool,
     },
     /// Move a group.
     Move {
-        /// Which.
         group: String,
         /// Where to; `None`: the best node.
         to: Option<String>,
     },
     /// FailClusterResource.
     Fail {
-        /// Which.
         resource: String,
     },
     /// Delete a group or a resource.
     Delete {
-        /// Which.
         name: String,
         /// A group: with everything in it.
         force: bool,
     },
-    /// Pause a node.
     Pause {
-        /// Which.
         node: String,
         /// Move its groups away.
         drain: bool,
-        /// There.
+        /// The target node of the drain.
         to: Option<String>,
     },
-    /// Resume a node.
     Resume {
-        /// Which.
         node: String,
         /// What to do with the groups that a drain has moved away.
         failback: GoingHome,
     },
-    /// Evict a node.
     Evict {
-        /// Which.
         node: String,
     },
     /// Set properties.
@@ -212,18 +187,15 @@ pub enum Request {
     },
     /// Add-ClusterGroupDependency: a group waits for others.
     Depend {
-        /// Which.
         group: String,
         /// For these.
         on: Vec<String>,
     },
     /// New-ClusterAffinityRule, for groups.
     Rule {
-        /// Its name.
         name: String,
         /// One of [`RULE_TYPES`](cluster_engine::state::RULE_TYPES).
         rule_type: String,
-        /// Its groups.
         groups: Vec<String>,
     },
     /// SetClusterQuorumResource.
@@ -258,13 +230,8 @@ pub enum GoingHome {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// Something happens to the services of nodes.
-    Service {
-        /// What.
-        what: ServiceFault,
-        /// Where.
-        nodes: Vec<String>,
-    },
-    /// A wire is cut, or mended.
+    Service { what: ServiceFault, nodes: Vec<String> },
+    /// A link is cut, or repaired.
     Wire {
         /// Between this node.
         a: String,
@@ -272,55 +239,46 @@ pub enum Fault {
         b: String,
         /// Only what `a` says to `b`.
         one_way: bool,
-        /// Cut or mended.
+        /// Cut or repaired.
         cut: bool,
     },
-    /// Wires of one network are cut, or mended.
+    /// Links of one network are cut, or repaired.
     Link {
-        /// Which network.
         network: String,
         /// Between these nodes.
         between: Vec<(String, String)>,
-        /// Cut or mended.
+        /// Cut or repaired.
         cut: bool,
     },
-    /// All wires are mended.
+    /// All links are repaired.
     MendAll,
-    /// Wires between nodes of different sides are cut, all others are whole.
+    /// Links between nodes of different sides are cut, all others are whole.
     Partition {
-        /// Every node stands on one side.
+        /// Every node is on one side.
         sides: Vec<Vec<String>>,
     },
-    /// The way to the quorum devices is cut, or mended.
+    /// The way to the quorum devices is cut, or repaired.
     Storage {
-        /// For these nodes.
         nodes: Vec<String>,
-        /// Cut or mended.
+        /// Cut or repaired.
         cut: bool,
     },
-    /// All wires and all ways to the quorum devices are mended. Nothing is started.
+    /// All links and all ways to the quorum devices are repaired. Nothing is started.
     Heal,
     /// A running resource fails by itself.
     Fail(String),
     /// From now on a resource behaves like this.
-    Behave {
-        /// Which.
-        resource: String,
-        /// How.
-        manner: Manner,
-    },
+    Behave { resource: String, manner: Manner },
 }
 
 /// What happens to the Cluster service of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceFault {
-    /// It is killed.
     Kill,
     /// It stops running without ending.
     Freeze,
     /// It goes on after that.
     Thaw,
-    /// It starts.
     Start,
     /// It is told to stop in an orderly way.
     Stop,
@@ -339,7 +297,6 @@ pub enum Manner {
     Hangs(Call),
     /// A call takes its time.
     Takes(Call, Millis),
-    /// It cannot be opened.
     CannotOpen,
     /// Everything works.
     Works,
@@ -348,9 +305,7 @@ pub enum Manner {
 /// A call to a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Call {
-    /// Online.
     Online,
-    /// Offline.
     Offline,
 }
 
@@ -391,7 +346,6 @@ pub enum Condition {
     Settled,
     /// A group or a resource has a state.
     State {
-        /// Which.
         name: String,
         /// The word that clients see.
         state: String,
@@ -400,32 +354,28 @@ pub enum Condition {
     },
     /// A node has a state.
     Node {
-        /// Which.
         node: String,
         /// The word that clients see.
         state: String,
     },
     /// A network has a state, or the interface of a node on it.
     Network {
-        /// Which.
         network: String,
         /// Whose interface.
         of: Option<String>,
         /// The word that clients see.
         state: String,
     },
-    /// An event was told since the story began.
+    /// An event was reported since the story began.
     Event {
-        /// Its id.
         id: u32,
         /// By this node or about it.
         at: Option<String>,
         /// Exactly so often; `None`: at least once.
         times: Option<usize>,
     },
-    /// A step of an arbitration was told since the story began.
+    /// A step of an arbitration was reported since the story began.
     Step {
-        /// Which.
         step: ArbitrationStep,
         /// By this node or about it.
         at: Option<String>,
@@ -438,22 +388,13 @@ pub enum Condition {
         witness: bool,
     },
     /// The witness votes on this node; `None`: nowhere, or there is none.
-    Witness {
-        /// Where.
-        on: Option<String>,
-    },
+    Witness { on: Option<String> },
     /// A node is in contact with a majority of the votes, or is not.
-    Quorum {
-        /// Which.
-        node: String,
-        /// Is it?
-        kept: bool,
-    },
+    Quorum { node: String, kept: bool },
     /// What the client heard that wrote last.
     Write(Heard),
     /// A resource runs in the monitors of a node, or nothing does, whatever the cluster believes.
     Runs {
-        /// Where.
         node: String,
         /// What; `None`: nothing at all.
         resource: Option<String>,

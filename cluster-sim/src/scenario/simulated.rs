@@ -57,7 +57,6 @@ pub struct HeardNotice {
     pub at: Time,
     /// Which node tells it.
     pub node: String,
-    /// What it tells.
     pub notice: Arc<Notice>,
 }
 
@@ -179,7 +178,7 @@ impl Simulated {
         self.told = Some(Vec::new());
     }
 
-    /// What was told since the last time.
+    /// What was reported since the last time.
     pub fn take_told(&mut self) -> Vec<HeardNotice> {
         self.told.as_mut().map(std::mem::take).unwrap_or_default()
     }
@@ -208,7 +207,7 @@ impl Simulated {
         self.diary.act(at, text);
     }
 
-    /// Something was told that no node tells, for the log.
+    /// Something was reported that no node tells, for the log.
     pub fn tell(&mut self, at: Time, told: Told) {
         self.diary.told(at, None, told, Vec::new());
     }

@@ -14,7 +14,6 @@ use crate::world::{Seen, World};
 pub struct Timed {
     /// When, ms after the beginning of the safety phase.
     pub at: u64,
-    /// What.
     pub act: Act,
 }
 
@@ -25,7 +24,7 @@ pub enum Act {
     Start(NodeId),
     /// Start with prevent quorum.
     Prevent(NodeId),
-    /// The service is ended, wires are mended, and it starts with force quorum.
+    /// The service is ended, links are repaired, and it starts with force quorum.
     Force(NodeId),
     Freeze(NodeId),
     Thaw(NodeId),
@@ -44,7 +43,7 @@ pub enum Act {
         a: NodeId,
         b: NodeId,
     },
-    /// The wire of one network, by its place among them.
+    /// The link of one network, by its place among them.
     CutLink {
         a: NodeId,
         b: NodeId,

@@ -41,7 +41,7 @@ pub enum Kind {
     Losing,
     /// Nodes that come back with a store of some time ago.
     Backups,
-    /// Two networks, one of which loses wires while nodes die one after the other: whoever lives must not notice.
+    /// Two networks, one of which loses links while nodes die one after the other: whoever lives must not notice.
     Links,
 }
 
@@ -53,7 +53,7 @@ pub enum Kind {
 pub struct UnknownKind(pub String);
 
 impl Kind {
-    /// All of them.
+    /// Every kind of storm.
     pub const ALL: [Kind; 16] = [
         Kind::Any,
         Kind::Nodes,

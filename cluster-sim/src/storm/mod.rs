@@ -35,7 +35,6 @@ pub use self::settings::{LENGTH, Settings};
 /// How a storm went.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Its settings.
     pub settings: Settings,
     /// What was broken, if anything.
     pub broken: Option<Broken>,
@@ -64,7 +63,6 @@ impl Outcome {
 /// What a storm did, beside how it went.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// How it went.
     pub outcome: Outcome,
     /// What happened in its safety phase.
     pub acts: Vec<Timed>,
@@ -108,7 +106,7 @@ pub fn run(settings: Settings, sabotage: impl Into<Sabotage>, trace: bool) -> (O
     (run.outcome, run.trace)
 }
 
-/// Builds the cluster of a storm, in quiet weather, and hands it over.
+/// Builds the cluster of a storm, without faults, and hands it over.
 ///
 /// # Errors
 /// What went wrong.

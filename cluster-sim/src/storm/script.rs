@@ -29,7 +29,7 @@ pub fn names(settings: &Settings, first: Guid) -> BTreeMap<Guid, String> {
     names
 }
 
-/// The file.
+/// The storm as the text of a scenario file.
 #[must_use]
 pub fn scenario(shrunk: &Shrunk) -> String {
     let Shrunk { settings, acts, outcome, acts_before, .. } = shrunk;

@@ -13,11 +13,10 @@ pub const LENGTH: u64 = 60_000;
 /// The settings of a storm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The seed.
     pub seed: u64,
     /// What it tries hard.
     pub kind: Kind,
-    /// Nodes.
+    /// Number of nodes.
     pub nodes: u64,
     /// Groups, each with a chain of resources.
     pub groups: u64,
@@ -25,7 +24,7 @@ pub struct Settings {
     pub resources: u64,
     /// Length of the safety phase, ms.
     pub length: u64,
-    /// Wires and disks.
+    /// Links and disks.
     pub weather: Weather,
     /// Between two faults or requests on average, ms.
     pub pace: u64,
@@ -62,9 +61,9 @@ pub struct Settings {
     /// Nothing happens but that one node after the other dies and comes back. All of them start in the same millisecond, or
     /// whole ticks later, so that they tick in step.
     pub one_by_one: bool,
-    /// Stores of nodes are backed up, and put back to an earlier state.
+    /// Stores of nodes are backed up, and rolled back to an earlier state.
     pub backups: bool,
-    /// Networks. With more than one, wires of one of them are cut at a time.
+    /// Networks. With more than one, links of one of them are cut at a time.
     pub networks: u32,
 }
 

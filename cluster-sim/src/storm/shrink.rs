@@ -15,11 +15,9 @@ pub const MOST_RUNS: u32 = 400;
 /// A storm from which nothing more can be left out, or no more was tried.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
-    /// Its settings.
     pub settings: Settings,
     /// What happens in it.
     pub acts: Vec<Timed>,
-    /// How it goes.
     pub outcome: Outcome,
     /// Acts of the storm that it was made from.
     pub acts_before: usize,

@@ -17,9 +17,7 @@ use crate::store;
 pub enum Fact {
     /// A client asked a node for something.
     Asked {
-        /// Which.
         node: NodeId,
-        /// Which life of it.
         incarnation: u64,
         /// The ticket that the reply will carry.
         ticket: u64,
@@ -30,7 +28,6 @@ pub enum Fact {
     Committed {
         /// Whose store.
         node: NodeId,
-        /// Its line of descent.
         lineage: Lineage,
         /// Place in the log.
         index: u64,
@@ -40,14 +37,7 @@ pub enum Fact {
         digest: Option<u64>,
     },
     /// A node leads.
-    Leads {
-        /// Which.
-        voter: VoterId,
-        /// Its line of descent.
-        lineage: Lineage,
-        /// In which term.
-        term: u64,
-    },
+    Leads { voter: VoterId, lineage: Lineage, term: u64 },
 }
 
 /// A call of Online or Offline, and what was true then.
@@ -55,9 +45,7 @@ pub enum Fact {
 pub struct Called {
     /// The machine whose monitor carries it out.
     pub node: NodeId,
-    /// The resource.
     pub resource: Guid,
-    /// Its group.
     pub group: Guid,
     /// Online, or Offline.
     pub is_online: bool,
@@ -69,7 +57,6 @@ pub struct Called {
     pub in_the_way: Option<Guid>,
     /// The entry of the log that the node had applied last.
     pub applied: u64,
-    /// The line of descent of the node.
     pub lineage: Lineage,
 }
 

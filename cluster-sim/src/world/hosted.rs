@@ -19,11 +19,8 @@ pub trait Host {
 /// An entry point that an engine calls.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HostedCall {
-    /// On which node.
     pub node: NodeId,
-    /// Of which resource.
     pub resource: Guid,
-    /// In which monitor.
     pub monitor: MonitorKey,
     /// Which call it is.
     pub generation: u64,

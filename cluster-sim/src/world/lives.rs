@@ -47,8 +47,8 @@ impl World {
         self.start_with(id, Manner::Prevented);
     }
 
-    /// Starts it with force quorum: what its store says is the truth from now on, in a new line of descent. A store that
-    /// never belonged to a cluster cannot be forced; then the service does not start.
+    /// Starts it with force quorum: what its store says is the truth from now on, in a new lineage. A store that never
+    /// belonged to a cluster cannot be forced; then the service does not start.
     pub fn force_start(&mut self, id: NodeId) {
         let draw = self.device_dice.roll();
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else { return };

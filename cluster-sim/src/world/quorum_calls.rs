@@ -16,7 +16,6 @@ use crate::machine::Report;
 /// A device that a monitor defends.
 #[derive(Clone, Debug)]
 pub struct Defender {
-    /// The monitor.
     pub monitor: MonitorKey,
     /// Its promise.
     pub defence: Defence,
@@ -24,12 +23,11 @@ pub struct Defender {
     pub is_arbitrated: bool,
 }
 
-/// A device that a monitor is fighting for.
+/// A device that a monitor is arbitrating for.
 #[derive(Clone, Debug)]
 pub struct Contest {
     /// Told apart from earlier ones.
     pub number: u64,
-    /// The monitor.
     pub monitor: MonitorKey,
     /// What it has seen so far.
     pub challenge: Challenge,

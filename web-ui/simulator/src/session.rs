@@ -63,7 +63,7 @@ pub struct Progress {
     pub ended: bool,
     /// Nothing is under way.
     pub at_rest: bool,
-    /// What was told and done.
+    /// What was reported and done.
     pub notices: Vec<NoticeView>,
     /// Steps that were done.
     pub steps: Vec<Done>,

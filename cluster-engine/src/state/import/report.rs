@@ -26,7 +26,6 @@ pub struct Imported {
 /// What became of one object or key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportRow {
-    /// What became of it.
     pub fate: Fate,
     /// Which one: `group 'Web'`.
     pub what: String,
@@ -39,7 +38,7 @@ pub struct ImportRow {
 pub enum Fate {
     /// It was not here and is now.
     Created,
-    /// It was here and is another now.
+    /// It existed and was modified.
     Changed,
     /// It stays out, or as it was.
     LeftOut,
