@@ -217,7 +217,7 @@ fn a_lost_identity_is_put_back_or_made_anew() {
     // Nor is a new cluster formed on top of what is there.
     let formed = Service::refused(dir, "n2", FORM);
     for told in [damaged, missing, formed] {
-        assert!(told.contains("identity.json") && told.contains("Put back a copy of the file"), "{told}");
+        assert!(told.contains("identity.json") && told.contains("Restore a copy of the file"), "{told}");
         assert!(told.contains("--rebuild --join ADDRESS"), "{told}");
     }
     std::fs::copy(&copy, &file).expect("put back");

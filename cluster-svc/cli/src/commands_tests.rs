@@ -496,17 +496,17 @@ fn what_cannot_be_the_quorum_is_refused() {
             $ cluster quorum set
             [2] say how votes are to be counted, for example `cluster quorum set --node-and-disk-majority DISK` or `--node-majority`; see `cluster quorum set --help`
             $ cluster quorum set --disk-only Share
-            [1] 'Share' is no storage (its class is not CLUS_RESCLASS_STORAGE), and this model needs a disk. Take NodeAndFileShareMajority with it, or another resource. (code 5025 ERROR_NOT_QUORUM_CLASS)
+            [1] 'Share' is not a storage resource (its class is not CLUS_RESCLASS_STORAGE), and this model needs a disk. Use NodeAndFileShareMajority with it, or another resource. (code 5025 ERROR_NOT_QUORUM_CLASS)
             $ cluster quorum set --resource Web IP
-            [1] 'Web IP' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Take a Physical Disk or a File Share Witness; online are: Disk 1, Share. (code 5021 ERROR_NOT_QUORUM_CAPABLE)
+            [1] 'Web IP' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Use a Physical Disk or a File Share Witness; online are: Disk 1, Share. (code 5021 ERROR_NOT_QUORUM_CAPABLE)
             $ cluster quorum set --path MSCS
-            [87] NodeMajority has no witness: leave QuorumResource and Path out, or take another QuorumType. (code 87 ERROR_INVALID_PARAMETER)
+            [87] NodeMajority has no witness: leave QuorumResource and Path out, or choose another QuorumType. (code 87 ERROR_INVALID_PARAMETER)
             $ cluster quorum explain --what-if n1,n9
             [2] --what-if: 'n9' is no voter. There are: n1, n2, n3. Write them like n1,n2 or n1+n2.
             $ cluster quorum explain --what-if n1,witness
             [2] --what-if: 'witness' is no voter. There are: n1, n2, n3. Write them like n1,n2 or n1+n2.
             $ cluster node start n1 -FQ
-            [2] This node is not the front of a lab. Faults can be made at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
+            [2] This is the address of a node, not of a lab. Faults can be injected at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster node start n1 --clear-quarantine
             n1 is not in quarantine.
             $ cluster node start n9 --clear-quarantine
@@ -548,7 +548,7 @@ fn refusals_say_what_to_do_and_give_the_code() {
             $ cluster registry get Groups Nope
             [2] the key 'Groups' has no value 'Nope'; its values: none (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster lab show
-            [2] This node is not the front of a lab. Faults can be made at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
+            [2] This is the address of a node, not of a lab. Faults can be injected at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster resource control Web IP many
             [2] 'many' is no control code: invalid digit found in string.
         "#]],

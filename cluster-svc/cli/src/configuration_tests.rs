@@ -89,7 +89,7 @@ fn what_cannot_be_applied_changes_nothing() {
         Nothing was changed.
         [2] some of it cannot be; nothing would be changed
         $ cluster apply ./wrong.toml
-        [87] This request changed nothing, because some of it cannot be:
+        [87] This request changed nothing, because parts of it cannot be applied:
         group 'Web': 'Priority' = 9000 is out of range; it goes from 0 to 3000. (code 87 ERROR_INVALID_PARAMETER)
         $ cluster apply ./there.reg
         [1] ./there.reg: this comes from a real cluster; take `cluster import`
@@ -249,7 +249,7 @@ fn the_end_is_told_when_everything_has_come_to_rest() {
         $ cluster apply ./before.toml --exact
         The cluster is as the document says.
         $ cluster apply ./cut.toml --exact
-        [87] This request changed nothing, because some of it cannot be:
+        [87] This request changed nothing, because parts of it cannot be applied:
         the document: it has no groups; an export always has some, so the file may be cut (code 87 ERROR_INVALID_PARAMETER)
     "#]].assert_eq(&told.replace(&folder.path().display().to_string(), "."));
 }

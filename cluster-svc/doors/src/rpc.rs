@@ -70,7 +70,7 @@ async fn open(
         let _place = place;
         match upgrade.await {
             Ok(connection) => service.talk(TokioIo::new(connection), &visitor).await,
-            Err(error) => tracing::debug!("a program did not finish its upgrade: {error}"),
+            Err(error) => tracing::debug!("a program did not finish its HTTP upgrade: {error}"),
         }
     });
     let headers = [(header::CONNECTION, "upgrade"), (header::UPGRADE, rpc::UPGRADE)];

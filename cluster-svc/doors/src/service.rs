@@ -73,25 +73,25 @@ pub struct RunOptions {
     /// variable CLUSTER_SECRET instead.
     #[arg(long, requires = "join", value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
-    /// Give up the store of this node, keep it aside, and fill a new one from the others. They are asked where they
-    /// listened last, unless --join names them.
+    /// Set the store of this node aside and rebuild it from the other nodes. They are contacted at their last known
+    /// addresses, unless --join names them.
     #[arg(long, conflicts_with = "form")]
     pub rebuild: bool,
-    /// Force quorum (/FQ): this node forms a cluster alone, and what its store says is the truth. The other nodes give
-    /// theirs up and join again.
+    /// Force quorum (/FQ): this node forms a cluster alone, and its store is authoritative. The other nodes set theirs
+    /// aside and join again.
     #[arg(long, visible_alias = "fq", conflicts_with_all = ["form", "join", "rebuild", "rejoin", "prevent_quorum"])]
     pub force_quorum: bool,
     /// Prevent quorum (/PQ): this node may join its cluster, and does nothing to form it.
     #[arg(long, visible_alias = "pq", conflicts_with_all = ["form", "join", "rebuild", "rejoin"])]
     pub prevent_quorum: bool,
-    /// The folder is a copy, or was put back from a backup: make a cluster of its own of it, with this node alone.
+    /// The folder is a copy, or was restored from a backup: turn it into a separate cluster, with this node alone.
     #[arg(long, conflicts_with_all = ["form", "join", "rejoin", "force_quorum", "prevent_quorum"])]
     pub as_copy: bool,
-    /// The past of this node was forced out: join its cluster again through one of these, for as long as it takes.
+    /// Quorum was forced without this node: join its cluster again through one of these, with no time limit.
     #[arg(long, num_args = 1.., hide = true, conflicts_with_all = ["form", "join"])]
     pub rejoin: Vec<String>,
-    /// Where to listen for other nodes. Port 0: the port of the last time, or any. With an address that other machines reach, nodes
-    /// talk over TLS, and the REST API is served there as well, at the port of --api.
+    /// Where to listen for other nodes. Port 0: the port of the previous run, or any. With an address that other
+    /// machines reach, nodes talk over TLS, and the REST API is served there as well, at the port of --api.
     #[arg(long, default_value = "127.0.0.1:0")]
     pub listen: SocketAddr,
     /// The address at which a new cluster on a network is found, with the length of its subnet, as in 10.0.0.100/24.
@@ -101,7 +101,7 @@ pub struct RunOptions {
     /// and listens on each for other nodes, from then on. The first is that of --listen, if that is given.
     #[arg(long, value_name = "ADDRESS/LENGTH", value_parser = addresses::check)]
     pub interface: Vec<String>,
-    /// Where to serve the REST API for programs of this machine. Port 0: the port of the last time, or any.
+    /// Where to serve the REST API for programs of this machine. Port 0: the port of the previous run, or any.
     #[arg(long, default_value = "127.0.0.1:0")]
     pub api: SocketAddr,
     /// The directory that all nodes of the cluster see [default: `shared` beside the node's directory].
@@ -128,7 +128,7 @@ pub struct RunOptions {
     /// ClusterGroupWaitDelay of a new cluster: seconds that groups wait for their node after a stop of all nodes.
     #[arg(long, requires = "form", value_parser = clap::value_parser!(u32).range(0..=3600))]
     pub group_wait: Option<u32>,
-    /// Say in words that the node is there, to people.
+    /// Report that the node is ready in plain text instead of JSON.
     #[arg(long, hide = true)]
     pub in_words: bool,
     /// Form or join, and end: the node is started later.
@@ -192,7 +192,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     umask::shut_others_out();
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return Trouble::from(format!("the system gives no event loop: {error}")).tell(of_lab),
+        Err(error) => return Trouble::from(format!("the event loop cannot be created: {error}")).tell(of_lab),
     };
     let result = runtime.block_on(run(options));
     // Connections and readers that are still there end with the process.
@@ -235,12 +235,11 @@ async fn run(options: RunOptions) -> Result<Ended, Trouble> {
         return Err(fault.into());
     }
     if options.listen.ip().is_unspecified() {
-        let why = "the other nodes have to know where to call; name the address that this machine has on the network";
+        let why = "the other nodes need a specific address to connect to; name the address that this machine has on the network";
         return Err(format!("--listen {}: {why}", options.listen).into());
     }
     if !options.api.ip().is_loopback() {
-        let why =
-            "this is the door for programs of this machine; with --listen ADDRESS others reach the API at that address";
+        let why = "this is the endpoint for programs of this machine; with --listen ADDRESS others reach the API at that address";
         return Err(format!("--api {}: {why}", options.api).into());
     }
     let mut ends = watch_for_the_end(options.parent_pipe).map_err(|error| format!("signals: {error}"))?;
@@ -476,7 +475,7 @@ mod tests {
             let error = run(options(words)).await.expect_err(part).text;
             assert!(error.contains(part), "{error}");
         };
-        check(&["--node", "n 1"], "no name for a node").await;
+        check(&["--node", "n 1"], "not a valid node name").await;
         check(&["--node", "n1", "--listen", "0.0.0.0:0"], "--listen 0.0.0.0:0").await;
         check(&["--node", "n1"], "--form for a new cluster").await;
         check(&["--node", "n1", "--force-quorum"], "--form for a new cluster").await;

@@ -28,8 +28,8 @@ pub(super) fn look(directory: &Path, as_copy: bool) -> Result<Option<String>, La
         }
         Some(of) => format!("this is a copy of the lab in {}", of.display()),
         // There is nothing else that it could be.
-        None if has_put_back && !has_home => "this lab was put back from a copy, and its original is gone".to_owned(),
-        None if has_put_back && as_copy => "a part of this lab was put back from a copy".to_owned(),
+        None if has_put_back && !has_home => "this lab was restored from a copy, and its original is gone".to_owned(),
+        None if has_put_back && as_copy => "a part of this lab was restored from a copy".to_owned(),
         // A single node that was put back is filled from the others.
         None => return Ok(None),
     };

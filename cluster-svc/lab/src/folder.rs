@@ -75,7 +75,7 @@ impl Folder {
             match holder {
                 Holder { pid, is_ending: true, .. } if !has_told => {
                     has_told = true;
-                    say!("the lab of process {pid} is just ending in {}; waiting for it", path.display());
+                    say!("the lab of process {pid} is shutting down in {}; waiting for it", path.display());
                 }
                 Holder { is_ending: true, .. } => {}
                 Holder { pid, url, is_ending: false } => {

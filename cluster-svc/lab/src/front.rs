@@ -105,7 +105,7 @@ async fn set_link(State(bench): State<Arc<Bench>>, body: Bytes) -> Response {
     let change: LinkChange = match serde_json::from_slice(&body) {
         Ok(change) => change,
         Err(error) => {
-            let text = format!("no such request: {error}; send {{ From, To, Cut, BothWays?, Network? }}");
+            let text = format!("invalid request: {error}; send {{ From, To, Cut, BothWays?, Network? }}");
             return Refused::from(Refusal::new(code::ERROR_INVALID_DATA, text)).into_response();
         }
     };
@@ -149,7 +149,7 @@ impl Bench {
         }
         if let Some(on) = change.network.filter(|on| !self.networks().contains(on)) {
             let text = match self.networks().last() {
-                Some(last) => format!("the lab has no network {on}; take 1 to {last}"),
+                Some(last) => format!("the lab has no network {on}; use 1 to {last}"),
                 None => "the nodes of this lab share one network; cut the whole link".to_owned(),
             };
             return Err(Refusal::new(code::ERROR_CLUSTER_NETWORK_NOT_FOUND, text).fact("Network", on));
@@ -178,11 +178,11 @@ impl Bench {
             }
         }
         let on = change.network.map_or(String::new(), |on| format!(" on network {on}"));
-        let what = format!("{}{on}", if change.cut { "was cut" } else { "is whole again" });
+        let what = format!("{}{on}", if change.cut { "was cut" } else { "is restored" });
         let text = if change.both_ways {
             format!("the link between {from} and {to} {what}")
         } else {
-            format!("the way from {from} to {to} {what}")
+            format!("the link from {from} to {to} {what}")
         };
         self.tell(text, None);
         self.tell_links().await;
@@ -198,7 +198,7 @@ impl Bench {
             state.members.values_mut().for_each(|member| member.is_told_of_links = false);
             state.members.iter().filter(|(_, m)| m.word() == "paused").map(|(name, _)| name.clone()).collect()
         };
-        self.tell("everything is healed: links and storage paths whole, nodes running".into(), None);
+        self.tell("everything is healed: links and storage paths restored, nodes running".into(), None);
         self.tell_links().await;
         self.mend_storage()?;
         for name in paused {

@@ -78,7 +78,7 @@ pub fn run(options: LabOptions) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprintln!("lab: the system gives no event loop: {error}");
+            eprintln!("lab: the event loop cannot be created: {error}");
             return ExitCode::FAILURE;
         }
     };
@@ -197,7 +197,7 @@ impl RunningLab {
         tokio::spawn(async move {
             // It serves until the process ends: nobody tells it to.
             if let Err(error) = server::serve(listener, routes, watch::channel(false).1).await {
-                tracing::error!("the front of the lab has ended: {error}");
+                tracing::error!("the API of the lab has stopped: {error}");
             }
         });
         if tokio::time::timeout(SETTLE_LIMIT, rounds::until_up(bench)).await.is_err() {

@@ -60,7 +60,7 @@ pub(super) async fn check(State(bench): State<Arc<Bench>>, body: Bytes) -> Respo
             Err(refusal) => Err(refusal),
         },
         Err(error) => {
-            let text = format!("no such request: {error}; send {{ ResourceType, Test?, Properties? }}");
+            let text = format!("invalid request: {error}; send {{ ResourceType, Test?, Properties? }}");
             Err(Refusal::new(code::ERROR_INVALID_DATA, text))
         }
     };
@@ -101,7 +101,7 @@ impl Run {
         };
         let mut state = bench.state();
         if let Some(other) = &state.checker {
-            let text = format!("{} is looked at; one library at a time. Wait for it, or stop it", other.what);
+            let text = format!("{} is being checked; one library at a time. Wait for it, or stop it", other.what);
             return Err(Refusal::new(code::ERROR_BUSY, text));
         }
         let folder = bench.directory.join(FOLDER);
@@ -135,7 +135,7 @@ impl Run {
         let line = tokio::select! {
             line = self.progress.next_line() => line,
             () = tokio::time::sleep_until(self.until) => {
-                let text = format!("It was ended after {} s. The last thing it said: {}", LIMIT.as_secs(), self.said);
+                let text = format!("It was killed after {} s. Its last output: {}", LIMIT.as_secs(), self.said);
                 return (FAILED, json!(text));
             }
         };

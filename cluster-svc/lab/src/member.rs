@@ -76,7 +76,7 @@ impl Trouble {
         }
         let text = &self.text;
         format!(
-            "{text}. `cluster lab start {name} --rebuild` fills it anew from the others; what is there is kept aside"
+            "{text}. `cluster lab start {name} --rebuild` rebuilds its store from the others; the old one is kept aside"
         )
     }
 }
@@ -214,7 +214,8 @@ pub(super) async fn start_all(bench: &Arc<Bench>) -> Result<(), LabError> {
 fn nobody(failed: &[(String, Trouble)]) -> LabError {
     let mut reasons: Vec<String> = failed.iter().map(|(name, trouble)| format!("{name}: {}", trouble.text)).collect();
     if failed.iter().all(|(_, trouble)| trouble.is_data) {
-        reasons.push("nobody is left to fill a node anew; put back a copy of the folder, or name another one".into());
+        reasons
+            .push("no intact node is left to rebuild from; restore a copy of the folder, or name another one".into());
     }
     LabError::Nobody(reasons.join("; "))
 }
@@ -249,10 +250,10 @@ async fn try_start(bench: &Arc<Bench>, name: &str) -> Result<(), Trouble> {
         }
         Err(_) => return Err(format!("it was not ready within {} s", READY_LIMIT.as_secs()).into()),
     };
-    let ready: ReadyLine = serde_json::from_str(&line).map_err(|error| format!("it said {line:?}: {error}"))?;
+    let ready: ReadyLine = serde_json::from_str(&line).map_err(|error| format!("it printed {line:?}: {error}"))?;
     {
         let mut state = bench.state();
-        let member = state.members.get_mut(name).ok_or("it is no node of this lab".to_owned())?;
+        let member = state.members.get_mut(name).ok_or("it is not a node of this lab".to_owned())?;
         if member.process == Process::Starting(process_id) {
             member.process = Process::Running(process_id);
         }
@@ -283,7 +284,7 @@ fn spawn(bench: &Bench, name: &str) -> Result<Child, String> {
         return Err("the lab is ending".into());
     }
     let options = options_of(bench, &state, name);
-    let member = state.members.get_mut(name).ok_or("it is no node of this lab")?;
+    let member = state.members.get_mut(name).ok_or("it is not a node of this lab")?;
     if member.process != Process::Stopped {
         return Err("it runs already".into());
     }
@@ -449,5 +450,5 @@ fn last_words(bench: &Bench, name: &str) -> String {
     let text = std::fs::read(&path).unwrap_or_default();
     let from = text.len().saturating_sub(LAST_WORDS_BYTES);
     let text = String::from_utf8_lossy(&text[from..]).trim().trim_start_matches("cluster-svc: ").to_owned();
-    if text.is_empty() { format!("it ended without a word; see {}", path.display()) } else { text }
+    if text.is_empty() { format!("it exited without output; see {}", path.display()) } else { text }
 }

@@ -102,10 +102,10 @@ pub enum Rebuild {
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
     /// The number of nodes.
-    #[error("{0} nodes are not possible; take 1 to {MOST_NODES}")]
+    #[error("{0} nodes are not possible; use 1 to {MOST_NODES}")]
     Nodes(u32),
     /// The front's port.
-    #[error("the lab cannot listen: {0}; take another port, or port 0 for any")]
+    #[error("the lab cannot listen: {0}; use another port, or port 0 for any")]
     Listen(io::Error),
     /// Another lab has the directory.
     #[error(
@@ -132,8 +132,8 @@ pub enum LabError {
     },
     /// The folder is a copy of a lab that is still there.
     #[error(
-        "{path} is a copy of the lab in {of}; nothing was started, and the original was not touched. To make a cluster of its own of \
-         the copy, run\n    {remedy}"
+        "{path} is a copy of the lab in {of}; nothing was started, and the original was not touched. To turn the \
+         copy into a separate cluster, run\n    {remedy}"
     )]
     Copy {
         /// The copy.
@@ -166,6 +166,6 @@ pub enum LabError {
     #[error("the lab cannot make requests: {0}")]
     Client(#[from] reqwest::Error),
     /// Signals.
-    #[error("the lab cannot hear signals: {0}")]
+    #[error("the lab cannot install signal handlers: {0}")]
     Signals(io::Error),
 }

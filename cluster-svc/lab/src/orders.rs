@@ -36,7 +36,7 @@ impl Bench {
         let gives_way = |member: &Member| switches.force_quorum && member.health.answers && !member.health.is_quorate;
         self.expect(name, "stopped", |member| member.process == Process::Stopped || gives_way(member))?;
         if switches.rebuild && !self.has_other(name) {
-            return Err(refused(name, format!("no other node runs, so nobody can fill {name} anew; start one first")));
+            return Err(refused(name, format!("no other node runs, so {name} cannot be rebuilt; start one first")));
         }
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
@@ -138,7 +138,7 @@ impl Bench {
             }
         }
         let text = format!(
-            "the cluster gave the frozen {name} up; its addresses and files are taken from it, as a dead machine's would be"
+            "the cluster declared the frozen {name} down; its addresses and files are taken from it, as a dead machine's would be"
         );
         self.tell(text, Some(name));
     }

@@ -23,7 +23,7 @@ pub(super) async fn divide(State(bench): State<Arc<Bench>>, body: Bytes) -> Resp
     let division: Division = match serde_json::from_slice(&body) {
         Ok(division) => division,
         Err(error) => {
-            let text = format!("no such request: {error}; send {{ Sides: [[node, ...], ...] }}");
+            let text = format!("invalid request: {error}; send {{ Sides: [[node, ...], ...] }}");
             return Refused::from(Refusal::new(code::ERROR_INVALID_DATA, text)).into_response();
         }
     };
@@ -46,7 +46,7 @@ fn sides(division: &Division, names: &[String]) -> Result<Vec<Vec<String>>, Refu
         for name in side {
             let Some(at) = left.iter().position(|known| cluster_api::names::same(known, name)) else {
                 let text = match names.iter().any(|known| cluster_api::names::same(known, name)) {
-                    true => format!("{name} stands on a side already; name every node once"),
+                    true => format!("{name} is on a side already; name every node once"),
                     false => format!("the lab has no node '{name}'; its nodes are {}", names.join(", ")),
                 };
                 return Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_FOUND, text).fact("Node", name));
@@ -58,7 +58,7 @@ fn sides(division: &Division, names: &[String]) -> Result<Vec<Vec<String>>, Refu
     match left.first() {
         None => Ok(sides),
         Some(missing) => {
-            let text = format!("{missing} stands on no side; name every node once");
+            let text = format!("{missing} is on no side; name every node once");
             Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("Node", missing))
         }
     }
@@ -78,7 +78,7 @@ impl Bench {
         }
         let words: Vec<String> = sides.iter().map(|side| side.join(" ")).collect();
         match sides.len() {
-            0 | 1 => self.tell("all links are whole again".into(), None),
+            0 | 1 => self.tell("all links are restored".into(), None),
             _ => self.tell(format!("the network was divided: {}", words.join(" | ")), None),
         }
         self.tell_links().await;

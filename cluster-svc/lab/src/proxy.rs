@@ -139,7 +139,7 @@ impl Passed<'_> {
         }
         let sent = tokio::select! {
             sent = request.send() => sent,
-            () = bench.until_silent(api) => return self.broken_off(format!("; {api} does not answer any more")),
+            () = bench.until_silent(api) => return self.broken_off(format!("; {api} no longer answers")),
         };
         let answer = match sent {
             Ok(answer) => answer,
@@ -158,7 +158,7 @@ impl Passed<'_> {
             // It counts as answered when it is whole.
             match to_bytes(Body::from_stream(answer.bytes_stream()), MAX_ANSWER_BYTES).await {
                 Ok(bytes) => Body::from(bytes),
-                Err(error) => return self.broken_off(format!("; {api} broke off its answer: {error}")),
+                Err(error) => return self.broken_off(format!("; {api} aborted its answer: {error}")),
             }
         };
         let response = response.body(body).unwrap_or_else(|_| StatusCode::BAD_GATEWAY.into_response());

@@ -52,7 +52,7 @@ impl StartSwitches {
             return Ok(StartSwitches::default());
         }
         let switches: StartSwitches = serde_json::from_slice(body).map_err(|error| {
-            let text = format!("no such request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}");
+            let text = format!("invalid request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}");
             Refusal::new(code::ERROR_INVALID_DATA, text)
         })?;
         if [switches.force_quorum, switches.prevent_quorum, switches.rebuild].into_iter().filter(|is| *is).count() > 1 {
@@ -80,7 +80,7 @@ pub(super) async fn change(State(bench): State<Arc<Bench>>, body: Bytes) -> Resp
     let change: StorageChange = match serde_json::from_slice(&body) {
         Ok(change) => change,
         Err(error) => {
-            let text = format!("no such request: {error}; send {{ Node, Cut }}");
+            let text = format!("invalid request: {error}; send {{ Node, Cut }}");
             return Refused::from(Refusal::new(code::ERROR_INVALID_DATA, text)).into_response();
         }
     };
@@ -110,7 +110,7 @@ impl Bench {
             let text = format!("{}: {error}; the storage path of {name} is as it was", path.display());
             Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Node", name)
         })?;
-        let what = if cut { "was cut: the quorum device is out of its reach" } else { "is whole again" };
+        let what = if cut { "was cut: the quorum device is out of its reach" } else { "is restored" };
         self.tell(format!("the storage path of {name} {what}"), Some(name));
         Ok(())
     }

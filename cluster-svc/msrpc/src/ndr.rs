@@ -165,15 +165,15 @@ impl Get for String {
     fn get(from: &mut Reader<'_>) -> Result<Self, Garbage> {
         let (most, offset, count) = (from.length()?, from.length()?, from.length()?);
         if offset != 0 || count > most || count == 0 {
-            return Err(Garbage("a text has odd lengths"));
+            return Err(Garbage("a string has inconsistent lengths"));
         }
-        let bytes = from.take(count.checked_mul(2).ok_or(Garbage("a text is too long"))?)?;
+        let bytes = from.take(count.checked_mul(2).ok_or(Garbage("a string is too long"))?)?;
         let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
         match units.split_last() {
             Some((0, text)) if !text.contains(&0) => {
-                String::from_utf16(text).map_err(|_| Garbage("a text is not UTF-16"))
+                String::from_utf16(text).map_err(|_| Garbage("a string is not UTF-16"))
             }
-            _ => Err(Garbage("a text does not end with a zero")),
+            _ => Err(Garbage("a string does not end with a zero")),
         }
     }
 }
@@ -246,7 +246,7 @@ impl Get for Texts {
             return Err(Garbage("a list does not end with a zero"));
         }
         let texts = units.split(|unit| *unit == 0).take_while(|text| !text.is_empty());
-        let read = |text: &[u16]| String::from_utf16(text).map_err(|_| Garbage("a text is not UTF-16"));
+        let read = |text: &[u16]| String::from_utf16(text).map_err(|_| Garbage("a string is not UTF-16"));
         Ok(Texts(texts.map(read).collect::<Result<_, _>>()?))
     }
 }

@@ -29,7 +29,7 @@ pub enum Denied {
     #[error("the negotiation of '{0}' was changed on the way")]
     Forged(String),
     /// This door takes everybody and asks nobody.
-    #[error("the client wants to show who it is, and nobody asks here")]
+    #[error("the client tries to authenticate, but this endpoint uses no authentication")]
     NotAsked,
 }
 

@@ -58,7 +58,7 @@ pub enum Broken {
     #[error("it does not speak DCE/RPC 5 in little-endian order")]
     Stranger,
     /// A PDU makes no sense.
-    #[error("a PDU makes no sense: {0}")]
+    #[error("a PDU is malformed: {0}")]
     Garbage(#[from] Garbage),
     /// Who calls is not let in.
     #[error(transparent)]
@@ -169,7 +169,7 @@ impl Connection {
             BIND | ALTER => self.bind(pdu, kind, flags, call, token, out)?,
             AUTH3 => {
                 let at = pdu.len().checked_sub(token).filter(|at| *at >= HEAD_BYTES).ok_or(Garbage("a token"))?;
-                let acceptor = self.acceptor.as_mut().ok_or(Garbage("a token that nobody asked for"))?;
+                let acceptor = self.acceptor.as_mut().ok_or(Garbage("an unexpected authentication token"))?;
                 acceptor.step(&pdu[at..])?;
                 let sealer = acceptor.sealer();
                 self.sealer = sealer.filter(|_| self.trailer.is_some_and(|trailer| trailer.level == PRIVACY));

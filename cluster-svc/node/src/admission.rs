@@ -98,13 +98,13 @@ impl JoinToken {
         if strangers > 0 {
             let all = told.join("; ");
             return Err(format!(
-                "the token is good no more ({all}). The cluster has got another secret since it was made, or another cluster is at \
-                 those addresses now. `cluster node token` on a member makes a new one"
+                "the token is no longer valid ({all}). The cluster secret was rotated since it was made, or another \
+                 cluster is at those addresses now. `cluster node token` on a member makes a new one"
             ));
         }
         let all = told.join("; ");
         Err(format!(
-            "no member of the cluster could be asked ({all}). See that one runs and its port can be reached from here"
+            "no member of the cluster could be asked ({all}). Check that one runs and its port can be reached from here"
         ))
     }
 
@@ -123,9 +123,9 @@ impl Pass {
 
     fn fault(&self, secret: &Secret, now: Time) -> Option<&'static str> {
         if !secret.has_made(&Pass::purpose(self.until), &self.seal) {
-            return Some("it is not one of this cluster");
+            return Some("it was not issued by this cluster");
         }
-        (now.0 / 1000 >= self.until).then_some("its time is over; `cluster node token` on a member makes a new one")
+        (now.0 / 1000 >= self.until).then_some("it has expired; `cluster node token` on a member makes a new one")
     }
 }
 
@@ -166,9 +166,9 @@ mod tests {
         let fault =
             |pass: Pass, secret: &Secret, second: u64| pass.fault(secret, Time(second * 1000)).unwrap_or("none");
         assert_eq!(fault(token.pass, &secret, 64), "none");
-        assert!(fault(token.pass, &secret, 65).contains("time is over"));
-        assert!(fault(token.pass, &Secret::draw(), 6).contains("not one of this cluster"));
+        assert!(fault(token.pass, &secret, 65).contains("has expired"));
+        assert!(fault(token.pass, &Secret::draw(), 6).contains("not issued by this cluster"));
         let longer = Pass { until: token.pass.until + 1, ..token.pass };
-        assert!(fault(longer, &secret, 6).contains("not one of this cluster"), "nobody makes it last longer");
+        assert!(fault(longer, &secret, 6).contains("not issued by this cluster"), "nobody makes it last longer");
     }
 }

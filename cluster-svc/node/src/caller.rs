@@ -28,8 +28,9 @@ const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
 /// What helps a member that does not know the others any more.
-const LEFT_OUT: &str = ". If one of the two was down when the cluster got another secret (`cluster rotate-secret`), or was evicted, it has to \
-                        join again: `cluster node join TOKEN --rebuild`, with what `cluster node token` prints on a member";
+const LEFT_OUT: &str = ". If one of the two was down when the cluster secret was rotated (`cluster rotate-secret`), \
+                        or was evicted, it has to join again: `cluster node join TOKEN --rebuild`, with what `cluster \
+                        node token` prints on a member";
 
 /// The task of one outgoing connection.
 pub(super) struct Caller {
@@ -131,13 +132,13 @@ impl Caller {
                         to.flush().await
                     };
                     let writing = tokio::time::timeout(STALL_LIMIT, writing);
-                    writing.await.map_err(|_| io::Error::other("it takes nothing any more"))??;
+                    writing.await.map_err(|_| io::Error::other("it has stopped reading"))??;
                 }
                 got = from.read(&mut nothing) => match got? {
-                    0 => return Err(io::Error::other("it was closed there")),
-                    _ => return Err(io::Error::other("it speaks out of turn")),
+                    0 => return Err(io::Error::other("the other node closed it")),
+                    _ => return Err(io::Error::other("it sent unexpected data")),
                 },
-                () = &mut refused => return Err(io::Error::other("the cluster has another secret, so it is opened anew")),
+                () = &mut refused => return Err(io::Error::other("the cluster secret was rotated; reconnecting")),
                 changed = self.addresses.changed() => {
                     if changed.is_err() {
                         return Ok(());
@@ -182,12 +183,12 @@ async fn open(setting: &PeerSetting, to: NodeId, address: &str) -> io::Result<Co
     let secrets = setting.secrets.borrow().clone();
     match secret::call(&mut connection, &secrets, &hello).await? {
         FirstAnswer::Welcome { incarnation } if setting.table.is_the_one(to, incarnation) => Ok(connection),
-        FirstAnswer::Welcome { .. } => Err(io::Error::other("another life of the node answers there")),
+        FirstAnswer::Welcome { .. } => Err(io::Error::other("another incarnation of the node answers there")),
         FirstAnswer::Refused { reason, .. } => Err(io::Error::other(format!("it refused: {reason}"))),
         FirstAnswer::Expelled(reason) => {
             setting.table.set_expelled(reason.clone());
             Err(io::Error::other(format!("it refused: {reason}")))
         }
-        FirstAnswer::Joined(_) => Err(io::Error::other("it answered a question that was not asked")),
+        FirstAnswer::Joined(_) => Err(io::Error::other("it sent an unexpected answer")),
     }
 }

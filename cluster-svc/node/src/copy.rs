@@ -103,7 +103,7 @@ impl Copied {
         let identity = Identity::load(&folders.directory).map_err(|error| words(&error))?;
         let identity = identity.ok_or_else(|| format!("{}: there is no node", folder.display()))?;
         if identity.is_exchanging {
-            return Err(format!("{}: it was copied in the moment in which its store was exchanged", folder.display()));
+            return Err(format!("{}: it was copied while its store was being replaced", folder.display()));
         }
         journal::accept_copy(&folders.store).map_err(|error| words(&error))?;
         let (_, stored) = StoreFile::open(&folders.store, identity.voter).map_err(|error| words(&error))?;

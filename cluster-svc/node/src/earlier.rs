@@ -64,7 +64,7 @@ pub enum LifeError {
         process_id: String,
     },
     /// Something of an earlier life cannot be ended.
-    #[error("processes {holders} of an earlier life still run and hold {lock}; end them, then start the node again")]
+    #[error("processes {holders} of a previous run still run and hold {lock}; end them, then start the node again")]
     LeftOver {
         /// The lock file.
         lock: PathBuf,
@@ -72,7 +72,7 @@ pub enum LifeError {
         holders: String,
     },
     /// The run directory cannot be used.
-    #[error("{path}: {error}; check the rights on the directory")]
+    #[error("{path}: {error}; check the permissions of the directory")]
     Io {
         /// The file.
         path: PathBuf,
@@ -108,7 +108,7 @@ impl Life {
             if !is_gone_within(&path, GRACE).await.map_err(failed)? {
                 log.warning(
                     "RHS",
-                    format!("killing what is left of an earlier life: processes {}", list(&members(&path))),
+                    format!("killing what is left of a previous run: processes {}", list(&members(&path))),
                 );
                 end(run_dir, &path).await?;
             }

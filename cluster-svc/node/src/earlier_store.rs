@@ -68,7 +68,7 @@ fn put_together(records: Vec<Record>) -> Result<Stored, String> {
             Some((&ENTRY_PREFIX, number)) => {
                 let entry: LogEntry = value(&record)?;
                 if number != entry.index.to_be_bytes() {
-                    return Err(format!("log entry {} lies at the place of another", entry.index));
+                    return Err(format!("log entry {} is stored under the wrong index", entry.index));
                 }
                 stored.entries.push(entry);
             }

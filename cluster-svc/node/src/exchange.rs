@@ -33,7 +33,7 @@ pub(super) fn prepare(folders: &Folders, voter: VoterId, stored: &Stored) -> Res
     if read == *stored {
         return Ok(());
     }
-    let text = format!("{} does not hold what was written to it; look at the disk, then try again", made.display());
+    let text = format!("{} does not hold what was written to it; check the disk, then try again", made.display());
     Err(StartError::Io(io::Error::other(text)))
 }
 

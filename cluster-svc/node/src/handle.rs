@@ -253,7 +253,7 @@ impl NodeHandle {
         let next = self.parts.secrets.borrow().open(sealed).ok_or_else(|| {
             Refusal::new(
                 code::ERROR_ACCESS_DENIED,
-                "No member of this cluster has sealed this secret, so it was not taken.",
+                "This secret was not sealed by a member of this cluster, so it was rejected.",
             )
         })?;
         let (answer, answered) = oneshot::channel();

@@ -83,7 +83,7 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The file cannot be read or written.
-    #[error("{path}: {error}; check the rights on the folder and the space on the disk")]
+    #[error("{path}: {error}; check the permissions of the folder and the space on the disk")]
     Io {
         /// The file.
         path: PathBuf,
@@ -194,7 +194,7 @@ impl Identity {
             (self.format == FORMAT, "its format is of another version"),
             ((1..=64).contains(&self.node.0), "the node id is not from 1 to 64"),
             (self.voter.0 != 0, "the voter id is 0"),
-            (self.cluster.parse::<Guid>().is_ok(), "the cluster id is no GUID"),
+            (self.cluster.parse::<Guid>().is_ok(), "the cluster id is not a GUID"),
             (!self.name.is_empty() && !self.secret.text().is_empty(), "the name or the secret is empty"),
         ];
         rules.into_iter().find(|(holds, _)| !holds).map(|(_, fault)| fault)

@@ -58,15 +58,15 @@ pub enum JoinError {
     },
     /// Somebody listens at each of the addresses, and nobody there knows the secret.
     #[error(
-        "nobody at {sponsors} knows the secret that this node was given; take the addresses and the secret of the same cluster. If that has \
-         got another secret since, `cluster node token` on a member makes a new join token"
+        "nobody at {sponsors} knows the secret that this node was given; use the addresses and the secret of the \
+         same cluster. If its secret was rotated since, `cluster node token` on a member makes a new join token"
     )]
     OtherSecret {
         /// The addresses.
         sponsors: String,
     },
     /// Nobody could help in time.
-    #[error("no node took this node in within {} s; last answers: {last}. Start one of the named nodes, and see that its cluster has quorum", JOIN_LIMIT.as_secs())]
+    #[error("no member admitted this node within {} s; last answers: {last}. Start one of the named nodes, and check that its cluster has quorum", JOIN_LIMIT.as_secs())]
     NobodyHelped {
         /// What each of them said last.
         last: String,
@@ -93,7 +93,7 @@ pub async fn join(sponsors: &[String], applicant: Applicant<'_>) -> Result<Membe
                         return Err(JoinError::Refused { sponsor: sponsor.clone(), reason });
                     }
                     Ok(FirstAnswer::Refused { reason, is_temporary: true } | FirstAnswer::Expelled(reason)) => reason,
-                    Ok(FirstAnswer::Welcome { .. }) => "it answered a question that was not asked".to_owned(),
+                    Ok(FirstAnswer::Welcome { .. }) => "it sent an unexpected answer".to_owned(),
                     Err(error) => {
                         *(if error.is_stranger() { &mut strangers } else { &mut silent }) += 1;
                         error.to_string()
@@ -193,7 +193,7 @@ pub(super) async fn sponsor(
 pub fn fault_of(name: &str) -> Option<String> {
     let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));
     (name.is_empty() || name.chars().count() > MAX_NAME_CHARS || !is_plain).then(|| {
-        format!("{name:?} is no name for a node; take 1 to {MAX_NAME_CHARS} letters, digits, hyphens and underscores")
+        format!("{name:?} is not a valid node name; use 1 to {MAX_NAME_CHARS} letters, digits, hyphens and underscores")
     })
 }
 
@@ -203,16 +203,16 @@ fn fault_of_address(address: &str, own: &str) -> Option<String> {
     let is_here = own.parse().is_ok_and(|own| is_loopback(&own));
     match address.parse::<SocketAddr>() {
         Ok(address) if address.port() == 0 || address.ip().is_unspecified() => {
-            Some(format!("{address} is no address at which the other nodes could call; name one of this computer"))
+            Some(format!("{address} is not an address that other nodes can connect to; name one of this computer"))
         }
         Ok(address) if is_here && !is_loopback(&address) => Some(format!(
             "{address} is not on a loopback interface, where all nodes of this cluster are; they talk without TLS and only there"
         )),
-        Ok(address) if !is_here && is_loopback(&address) => {
-            Some(format!("nobody else reaches {address}; listen at the address that this computer has on the network"))
-        }
+        Ok(address) if !is_here && is_loopback(&address) => Some(format!(
+            "other machines cannot reach {address}; listen at the address that this computer has on the network"
+        )),
         Ok(_) => None,
-        Err(_) => Some(format!("{address:?} is no address; write it as 127.0.0.1:PORT")),
+        Err(_) => Some(format!("{address:?} is not an address; write it as 127.0.0.1:PORT")),
     }
 }
 
@@ -227,7 +227,7 @@ mod tests {
             assert_eq!(fault_of(good), None);
         }
         for bad in ["", "a\\b", "a234567890123456"] {
-            assert!(fault_of(bad).is_some_and(|fault| fault.contains("no name")), "{bad}");
+            assert!(fault_of(bad).is_some_and(|fault| fault.contains("not a valid node name")), "{bad}");
         }
         let (lab, network) = ("127.0.0.1:1", "10.0.0.1:3343");
         let check = |address: &str, own: &str, expected: &str| {
@@ -238,10 +238,10 @@ mod tests {
         check("[::1]:5", lab, "");
         check("10.0.0.2:5", lab, "not on a loopback interface");
         check("10.0.0.2:5", network, "");
-        check("127.0.0.1:5", network, "nobody else reaches");
-        check("0.0.0.0:5", network, "no address at which");
-        check("127.0.0.1:0", lab, "no address at which");
-        check("localhost", lab, "no address;");
+        check("127.0.0.1:5", network, "other machines cannot reach");
+        check("0.0.0.0:5", network, "not an address that");
+        check("127.0.0.1:0", lab, "not an address that");
+        check("localhost", lab, "not an address;");
     }
 
     #[tokio::test]

@@ -98,7 +98,7 @@ impl Journal {
         let read = read(folder, &file)?;
         let noted = read_note(folder, &note)?;
         if noted.number > read.head.number || (noted.number == read.head.number && noted.end > read.end) {
-            let damaged = format!("{} bytes of its journal were safe, and only {} are whole", noted.end, read.end);
+            let damaged = format!("{} bytes of its journal were durable, but only {} are intact", noted.end, read.end);
             return Err(StoreError::Damaged { folder: folder.to_owned(), what: damaged });
         }
         let (voter, stored) = (read.head.voter, read.stored.clone());

@@ -99,7 +99,8 @@ async fn cut_storage(State(door): State<Faults>, body: axum::body::Bytes) -> Res
     match door.storage.set_cut(wanted.cut) {
         Ok(()) => StatusCode::NO_CONTENT.into_response(),
         Err(error) => {
-            let text = format!("the storage path was not changed: {error}; look at the rights on the node's directory");
+            let text =
+                format!("the storage path was not changed: {error}; check the permissions of the node's directory");
             refused(StatusCode::INTERNAL_SERVER_ERROR, code::ERROR_ACCESS_DENIED, "ERROR_ACCESS_DENIED", &text)
         }
     }
@@ -108,7 +109,7 @@ async fn cut_storage(State(door): State<Faults>, body: axum::body::Bytes) -> Res
 /// What is asked for.
 fn read<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
     serde_json::from_slice(body).map_err(|error| {
-        let text = format!("no such request: {error}");
+        let text = format!("invalid request: {error}");
         Box::new(refused(StatusCode::BAD_REQUEST, code::ERROR_INVALID_DATA, "ERROR_INVALID_DATA", &text))
     })
 }

@@ -64,7 +64,7 @@ pub(super) async fn listen(
                 turned_away += 1;
                 // Whoever connects all the time does not fill the log.
                 if turned_away.is_power_of_two() {
-                    let text = format!("a connection was not listened to ({turned_away} so far): {reason}");
+                    let text = format!("a connection was rejected ({turned_away} so far): {reason}");
                     setting.log.line("NODE", text);
                 }
                 continue;
@@ -82,7 +82,9 @@ pub(super) async fn listen(
             match greet(stream, &setting).await {
                 // Members have tasks of their own, which nobody ends.
                 Ok(Some((stream, first))) => drop(tokio::spawn(serve(stream, first, setting, inbox, handle, places))),
-                Ok(None) => setting.log.line("NODE", "a newcomer with a join token was told the secret".into()),
+                Ok(None) => {
+                    setting.log.line("NODE", "a node with a valid join token was sent the cluster secret".into())
+                }
                 // When that is full, enough has been told.
                 Err(error) => drop(strange.try_send(error.to_string())),
             }
@@ -98,7 +100,7 @@ async fn greet(stream: TcpStream, setting: &PeerSetting) -> io::Result<Option<(C
         if !is_node {
             // It would tell a secret that may be good no more; the newcomer asks the next one.
             if setting.table.expelled().is_some() {
-                return Err(io::Error::other("it wants to join, and this node is no member any more"));
+                return Err(io::Error::other("it wants to join, and this node is no longer a member"));
             }
             return admission::admit(connection, &secrets.present, Clock::start().shown()).await.map(|()| None);
         }
@@ -106,7 +108,7 @@ async fn greet(stream: TcpStream, setting: &PeerSetting) -> io::Result<Option<(C
         Ok(Some((connection, first)))
     };
     let heard = tokio::time::timeout(STRANGER_LIMIT, hearing).await;
-    heard.map_err(|_| io::Error::other("it did not say who it is"))?
+    heard.map_err(|_| io::Error::other("it did not identify itself"))?
 }
 
 /// Works for somebody who knows the secret, until the connection ends.
@@ -120,7 +122,8 @@ async fn serve(
 ) {
     let log = setting.log.clone();
     let Ok(_place) = places.try_acquire() else {
-        return log.warning("NODE", format!("{MAX_CONNECTIONS} nodes are connected already; another one was left"));
+        return log
+            .warning("NODE", format!("{MAX_CONNECTIONS} nodes are connected already; a new connection was refused"));
     };
     let ended = match first {
         First::Hello(hello) => member(stream, hello, setting, inbox, handle).await,
@@ -171,7 +174,7 @@ async fn member(
     loop {
         let frame = tokio::select! {
             frame = wire::read(&mut stream, wire::MAX_FRAME_BYTES) => frame?,
-            () = &mut refused => return Err(io::Error::other("the cluster has another secret, so it has to be opened anew")),
+            () = &mut refused => return Err(io::Error::other("the cluster secret was rotated, so that node has to reconnect")),
         };
         let Some(frame) = frame else { return Ok(()) };
         if setting.table.link(from, at).incoming_cut {
@@ -201,8 +204,8 @@ fn admit(hello: &Hello, setting: &PeerSetting) -> Result<Call, String> {
     }
     setting.table.greeted(hello.from, hello.incarnation).ok_or_else(|| {
         format!(
-            "node {} is here already, in another life of its service; if that does not end by itself, one of the two runs on a \
-             copy of the other's folder: stop it, and start it with --as-copy",
+            "node {} is here already, in another incarnation of its service; if that does not end by itself, one of \
+             the two runs on a copy of the other's folder: stop it, and start it with --as-copy",
             hello.from
         )
     })
@@ -257,7 +260,7 @@ mod tests {
         };
         check(|_| {}, None);
         check(|h| h.from = NodeId(3), None);
-        check(|h| (h.from, h.incarnation) = (NodeId(3), 6), Some("another life"));
+        check(|h| (h.from, h.incarnation) = (NodeId(3), 6), Some("another incarnation"));
         check(|h| h.cluster = Guid(8), Some("another cluster"));
         check(|h| h.to = NodeId(3), Some("looks for node 3"));
         check(|h| h.from = NodeId(1), Some("address book"));

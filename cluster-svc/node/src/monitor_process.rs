@@ -266,7 +266,9 @@ impl Task {
                     let text = format!("a monitor speaks version {version}, this service {}", protocol::VERSION);
                     self.setting.log.error("RHS", format!("{text}; install the same version of both, and build resmon.exe again with `cargo xtask windows`"));
                 }
-                _ => self.setting.log.warning("RHS", "a stranger connected to the door of a monitor".into()),
+                _ => {
+                    self.setting.log.warning("RHS", "an unknown process connected to the endpoint for a monitor".into())
+                }
             }
         }
     }
@@ -316,7 +318,7 @@ impl Task {
             next = messages.recv().await;
         }
         // The node's task has let go of it: it ends when the connection does.
-        "the service let go of it".into()
+        "it is no longer needed".into()
     }
 }
 
@@ -350,7 +352,7 @@ fn words(ended: std::io::Result<ExitStatus>) -> String {
             (None, Some(signal)) => format!("it was ended by signal {signal}{}", signal_name(signal)),
             (None, None) => "it ended".into(),
         },
-        Err(error) => format!("it cannot be watched any more: {error}"),
+        Err(error) => format!("it can no longer be watched: {error}"),
     }
 }
 

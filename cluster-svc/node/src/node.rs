@@ -276,7 +276,7 @@ impl Node {
                 if catch_unwind(AssertUnwindSafe(|| question(engine, now))).is_err() {
                     self.parts
                         .log
-                        .error("API", "a question about the state panicked; this is a fault of Wolfden".into());
+                        .error("API", "a query of the cluster state panicked; this is a bug in Wolfden".into());
                 }
             }
             Input::Submit { command, answer } => self.submit(command, Ticket::Client(answer)),
@@ -353,7 +353,7 @@ impl Node {
             let stepped = catch_unwind(AssertUnwindSafe(|| engine.step(now, event)));
             let Ok(effects) = stepped else {
                 // A fault of our own. The state in memory cannot be trusted any more; the store can.
-                self.broken = Some("the engine found a fault of its own; see the message above".into());
+                self.broken = Some("the engine found an internal error; see the message above".into());
                 return;
             };
             if let Some(event) = recorded {
@@ -370,7 +370,7 @@ impl Node {
     fn record(&mut self, step: RecordStep) {
         let written = self.parts.recorder.as_mut().map_or(Ok(()), |recorder| recorder.step(&step));
         if let Err(error) = written {
-            self.parts.log.error("CS", format!("the recording was given up: {error}"));
+            self.parts.log.error("CS", format!("the recording was aborted: {error}"));
             self.parts.recorder = None;
         }
     }

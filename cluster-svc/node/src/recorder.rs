@@ -108,7 +108,7 @@ impl Recorder {
 /// When the file cannot be read, or is no recording of this version.
 pub fn read(path: &Path) -> io::Result<(RecordHead, Vec<RecordStep>)> {
     let mut file = io::BufReader::new(File::open(path)?);
-    let no_recording = || io::Error::new(io::ErrorKind::InvalidData, "this is no recording of this version");
+    let no_recording = || io::Error::new(io::ErrorKind::InvalidData, "this is not a recording of this version");
     let head: RecordHead = next(&mut file)?.ok_or_else(no_recording)?;
     if head.version != RECORD_VERSION {
         return Err(no_recording());

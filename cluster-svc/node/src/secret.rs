@@ -156,7 +156,7 @@ pub(super) struct Ends(pub(super) SocketAddr, pub(super) SocketAddr);
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
     /// The listener does not know the secret.
-    #[error("whoever listens there does not know the secret of this cluster; see that the address is a member's")]
+    #[error("whoever listens there does not know the secret of this cluster; check that the address is a member's")]
     Stranger,
     /// Anything else.
     #[error(transparent)]

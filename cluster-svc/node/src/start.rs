@@ -130,7 +130,7 @@ pub enum StartError {
         error: ReplicaError,
     },
     /// The recording.
-    #[error("the recording {path} cannot be begun: {error}; name a file that does not exist yet")]
+    #[error("the recording {path} cannot be started: {error}; name a file that does not exist yet")]
     Record {
         /// The file.
         path: PathBuf,

@@ -261,7 +261,9 @@ fn carry_out(
                     if let Err(error) = &saved {
                         log.warning(
                             "DM",
-                            format!("what this node has to know at its next start was not saved: {error}"),
+                            format!(
+                                "the identity file, which this node needs at its next start, was not saved: {error}"
+                            ),
                         );
                     }
                     // The asker may have given up.

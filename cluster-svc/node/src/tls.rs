@@ -294,7 +294,7 @@ fn notice_silence(stream: &TcpStream) -> io::Result<()> {
 
 /// The other side has a certificate of another authority.
 #[derive(Debug, thiserror::Error)]
-#[error("its certificate is not one of this cluster, so it was told nothing")]
+#[error("its certificate was not issued by this cluster, so nothing was sent to it")]
 struct Stranger;
 
 /// Did the connection fail because the other side belongs to another cluster, or has another secret?
@@ -307,9 +307,9 @@ fn explained(error: io::Error) -> io::Error {
     use rustls::CertificateError::{ExpiredContext, NotValidYetContext};
     let told = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match told {
-        Some(rustls::Error::InvalidCertificate(ExpiredContext { .. } | NotValidYetContext { .. })) => {
-            io::Error::other("its certificate is not good at this time; see that the clocks of both machines are right")
-        }
+        Some(rustls::Error::InvalidCertificate(ExpiredContext { .. } | NotValidYetContext { .. })) => io::Error::other(
+            "its certificate has expired or is not yet valid; check that the clocks of both machines are right",
+        ),
         Some(rustls::Error::InvalidCertificate(_)) => io::Error::other(Stranger),
         _ if error.kind() == io::ErrorKind::UnexpectedEof => io::Error::new(error.kind(), "it hung up"),
         _ => error,
@@ -382,7 +382,7 @@ mod tests {
         assert!(heard.expect("the same authority"), "it has shown a certificate");
         let (called, heard) = call(&tls(&Secret::draw(), "n1"), &tls(&secret, "n2")).await;
         let told = called.expect_err("a stranger").to_string();
-        assert!(told.contains("not one of this cluster"), "{told}");
+        assert!(told.contains("not issued by this cluster"), "{told}");
         heard.expect_err("the caller has hung up");
         let lab = Tls::of_node(&secret.into(), "n1", "127.0.0.1:1", Clock::start(), VALIDITY);
         assert!(lab.is_none(), "a lab has none");
@@ -433,8 +433,8 @@ mod tests {
             tokio::join!(token.redeem(), admits).0
         };
         assert_eq!(redeem(&secret, 59_000).await.expect("good"), secret);
-        assert!(redeem(&secret, 60_000).await.expect_err("late").contains("its time is over"));
+        assert!(redeem(&secret, 60_000).await.expect_err("late").contains("it has expired"));
         let told = redeem(&Secret::draw(), 0).await.expect_err("of another cluster");
-        assert!(told.contains("not one of this cluster"), "{told}");
+        assert!(told.contains("not issued by this cluster"), "{told}");
     }
 }

@@ -268,7 +268,8 @@ impl Host {
                 Event::WitnessRefused { round, missing, text: trouble.to_string() }
             }
             Err(_) => {
-                let text = "taking the witness's store broke off; this is a fault of Wolfden, see the error output";
+                let text =
+                    "taking over the witness's store was aborted; this is a bug in Wolfden, see the error output";
                 Event::WitnessRefused { round, missing: false, text: text.into() }
             }
         };
@@ -287,7 +288,7 @@ impl Host {
         let lost = match done {
             Ok(Ok(())) => None,
             Ok(Err(trouble)) => Some(trouble.to_string()),
-            Err(_) => Some("writing the witness's store broke off; this is a fault of Wolfden".to_owned()),
+            Err(_) => Some("writing the witness's store was aborted; this is a bug in Wolfden".to_owned()),
         };
         if let Some(text) = lost {
             self.open = None;

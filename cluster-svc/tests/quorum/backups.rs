@@ -115,7 +115,7 @@ async fn put_back_one_of_three(way: Way) {
     until_it_has(&second, &names).await;
     assert!(second.store_aside().exists(), "the forgetful store is kept aside");
     let told = match way {
-        Way::Stopped => "was put back from a copy",
+        Way::Stopped => "was restored from a copy",
         Way::Running => "remembers more of it than it holds",
     };
     assert!(second.log().contains(told), "{way:?}: {}", second.log());

@@ -205,7 +205,7 @@ fn an_evicted_node_says_so_once() {
             tokio::time::sleep(DETECTION / 10).await;
         }
         let third = stand.start("n3", &[]);
-        let told = |log: &str| log.matches("no member of its cluster any more").count();
+        let told = |log: &str| log.matches("no longer a member of its cluster").count();
         let is_told = |events: &serde_json::Value| {
             let not_a_member = events.as_array().into_iter().flatten().filter(|event| event["EventId"] == 1093);
             let texts = not_a_member.filter_map(|event| event["Text"].as_str());

@@ -126,7 +126,7 @@ fn who_was_evicted_is_refused_after_a_rotation_and_groups_go_on() {
     assert_eq!(status(n1, &new_token), "200", "the question was right");
     let fifth = network.boot(5);
     let told = refused(&fifth, &format!("cluster node join {join_token} --setup --listen 10.0.0.5"));
-    assert!(told.contains("the token is good no more") && told.contains("`cluster node token`"), "{told}");
+    assert!(told.contains("the token is no longer valid") && told.contains("`cluster node token`"), "{told}");
     let join =
         "cluster service --node n9 --dir /var/lib/n9 --listen 10.0.0.1:3344 --setup --join 10.0.0.2:3343 10.0.0.3:3343";
     let told = refused(n1, &format!("{join} --secret-file /var/lib/kept"));
@@ -135,7 +135,9 @@ fn who_was_evicted_is_refused_after_a_rotation_and_groups_go_on() {
     // The node that was down is not let in, says why, and joins again.
     n4.ok("systemctl enable --now wolfden");
     let log = "cat /var/lib/wolfden/node/log/cluster.log";
-    n4.until(log, PATIENCE, |log| log.contains("another secret") && log.contains("cluster node join TOKEN --rebuild"));
+    n4.until(log, PATIENCE, |log| {
+        log.contains("secret was rotated") && log.contains("cluster node join TOKEN --rebuild")
+    });
     assert!(!are_up(&n2.ok("cluster node list"), &["n4"]));
     let token = n2.ok("cluster node token").trim().to_owned();
     n4.until_ready("cluster node stop n4");

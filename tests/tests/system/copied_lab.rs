@@ -109,7 +109,7 @@ fn a_lab_that_was_moved_or_put_back_goes_on() {
     copy(&backup, &moved);
     let lab = Lab::start_in(&ground, &moved, up(&moved));
     lab.until_nodes(&ALL, "Up");
-    assert!(lab.told().iter().any(|line| line.contains("was put back from a copy")), "{:?}", lab.told());
+    assert!(lab.told().iter().any(|line| line.contains("was restored from a copy")), "{:?}", lab.told());
     assert_eq!(written(&lab), ["1"]);
     write(&lab, "3");
     lab.end();

@@ -143,7 +143,7 @@ fn when_most_nodes_are_lost_the_last_one_can_be_the_beginning() {
     let output = command.output().expect("started");
     let told = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
-        !output.status.success() && told.contains("n1: ") && told.contains("put back a copy of the folder"),
+        !output.status.success() && told.contains("n1: ") && told.contains("restore a copy of the folder"),
         "{told}"
     );
     assert_eq!(wolfden_tests::processes::of(&ground.path().display().to_string()), []);

@@ -299,7 +299,7 @@ fn a_lab_looks_at_a_library_for_who_asks_and_only_while_he_listens() {
         check(&lab, "Counter", false)
     });
     let busy = busy.take(50).find(|answer| answer.code() == Some(BUSY));
-    assert!(busy.is_some_and(|answer| answer.text.contains("Counter is looked at")), "two at a time");
+    assert!(busy.is_some_and(|answer| answer.text.contains("Counter is being checked")), "two at a time");
     let left = other.join().expect("it was asked").expect("it was let in");
     assert!(!left.text.contains("event: report"), "{}", left.text);
     let free = std::iter::repeat_with(|| {

@@ -152,7 +152,7 @@ fn nodes_on_machines_of_their_own_are_one_cluster() {
     let call = "cd /var/lib; (sleep 1; echo hello; sleep 1) | openssl s_client -connect 10.0.0.4:3343 -cert c -key k 2>&1 | grep alert; \
                 cat wolfden/node/log/cluster.log";
     fourth.until(call, PATIENCE, |log| {
-        log.contains("alert certificate unknown") && log.contains("its certificate is not one of this cluster")
+        log.contains("alert certificate unknown") && log.contains("its certificate was not issued by this cluster")
     });
 
     // Nobody on the wire has read what the cluster keeps.

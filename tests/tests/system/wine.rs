@@ -315,7 +315,7 @@ fn without_wine_a_dll_is_refused_and_the_rest_works() {
     lab.until_state("/resources/Address", "Online");
     lab.until("/resources/Greeting", |found| found["State"] != "Online" && found["State"] != "OnlinePending");
     let begun = Instant::now();
-    let reason = "WOLFDEN_WINE names /no/such/wine, which is no file";
+    let reason = "WOLFDEN_WINE names /no/such/wine, which is not a file";
     while !logs(&lab, &["n1"]).contains(reason) {
         assert!(begun.elapsed() < FIRST_LIMIT, "the reason is not told{}", lab.around());
         std::thread::sleep(Duration::from_millis(100));

@@ -47,7 +47,7 @@ const JOIN_MS = 2500;
 const KNOWN_MS = 60_000;
 const LAB = 'lab';
 /** What a lab or a script does that disturbs nobody. */
-const QUIET = /^(write|online|mend|heal|until|Lab: (everything is healed|all links are whole|not every node))/;
+const QUIET = /^(write|online|mend|heal|until|Lab: (everything is healed|all links are restored|not every node))/;
 export const isQuiet = (act: string): boolean => QUIET.test(act);
 
 /** The causes in the history, oldest first. */

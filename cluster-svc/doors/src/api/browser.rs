@@ -125,7 +125,7 @@ impl Guard {
         if self.page(headers).await.is_some() {
             return answer(StatusCode::OK, Some("/"), "");
         }
-        let text = format!("<h1>This link was used before</h1><p>Each is good once.</p>{HOW_IN}");
+        let text = format!("<h1>This link was used before</h1><p>A link works only once.</p>{HOW_IN}");
         answer(StatusCode::UNAUTHORIZED, None, &text)
     }
 

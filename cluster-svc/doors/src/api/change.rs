@@ -76,7 +76,7 @@ impl Which {
         match (named.next(), named.next()) {
             (Some(object), None) => object,
             _ => {
-                let text = "Say what to wait for: one of node=, group=, resource= and quorum=true.";
+                let text = "Specify what to wait for: one of node=, group=, resource= and quorum=true.";
                 Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text))
             }
         }

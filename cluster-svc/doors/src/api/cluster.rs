@@ -23,7 +23,7 @@ pub(super) fn rows() -> Vec<Row> {
         row(
             Method::Post,
             "/cluster/stop",
-            "Ends the services of all nodes; the next start begins where this ends",
+            "Stops the services of all nodes; the next start resumes from this state",
             By::TruthAlone,
             stop,
         ),

@@ -149,6 +149,7 @@ fn refused(problems: &[Problem]) -> Refusal {
         0 => String::new(),
         more => format!("\n... and {more} more"),
     };
-    let text = format!("This request changed nothing, because some of it cannot be:\n{}{more}", told.join("\n"));
+    let text =
+        format!("This request changed nothing, because parts of it cannot be applied:\n{}{more}", told.join("\n"));
     Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("Problems", problems.len())
 }

@@ -110,7 +110,7 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
 
 fn unfit(error: serde_json::Error) -> Refusal {
     let (code, what) = match error.classify() {
-        Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not say what this request takes"),
+        Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not match the schema of this request"),
         Category::Syntax | Category::Eof | Category::Io => (code::ERROR_INVALID_DATA, "The body is not JSON"),
     };
     Refusal::new(code, format!("{what}: {error}. See /api/v1/openapi.json."))

@@ -160,7 +160,7 @@ impl Forwarder {
         let end = tokio::time::Instant::now() + ADDRESS_PATIENCE;
         let answer = loop {
             let why = match api.backend.peers().get(&to).and_then(|p| p.api_address.clone()) {
-                None => "has not told where its API listens".to_owned(),
+                None => "has not announced its API address".to_owned(),
                 Some(address) => match self.request(&address, &method, uri, body).send().await {
                     Ok(answer) => break answer,
                     // The address may be that of its former life; nothing has arrived there.
@@ -175,7 +175,7 @@ impl Forwarder {
             tokio::time::sleep(ADDRESS_RETRY).await;
         };
         let status = answer.status();
-        let bytes = answer.bytes().await.map_err(|e| broken_off(&format!("broke off its answer ({e})")))?;
+        let bytes = answer.bytes().await.map_err(|e| broken_off(&format!("aborted its answer ({e})")))?;
         Ok((status, bytes.to_vec()))
     }
 

@@ -139,7 +139,7 @@ pub(super) fn rows() -> Vec<Row> {
         change(
             Method::Post,
             "/groups/{group}/cancel",
-            "Gives a move up whose resources still go offline",
+            "Cancels a move whose resources are still going offline",
             |state, [name], Nothing {}| {
                 let group = names::group(state, name)?.id;
                 Ok(Plan::of(Command::CancelMove { group }, Changed::Group(group)))
@@ -232,7 +232,7 @@ fn of_dependents(kind: Kind, path: &str, word: &str) -> [Row; 3] {
         change(
             Method::Delete,
             &one,
-            &format!("Ends such a dependency of {word}"),
+            &format!("Removes a dependency of {word}"),
             move |state, [name, provider], Nothing {}| {
                 Ok(plan(state.find_object(kind, name)?, Providers::Remove(self::provider(state, provider)?)))
             },

@@ -197,13 +197,13 @@ impl Guard {
         let own = self.0.tokens.borrow().clone();
         let file = own.file.display().to_string();
         let why = match request.headers().get(AUTHORIZATION) {
-            Some(_) => "This cluster does not know the token that was shown, or does not know it any more.",
-            None => "Only who has the token of this cluster is let in.",
+            Some(_) => "This cluster does not know the token that was sent; it may have been revoked or replaced.",
+            None => "This request needs the token of this cluster.",
         };
         let text = format!(
-            "{why} It stands in {file}, which only the owner of the cluster can read. The command `cluster` finds it by \
-             itself, unless CLUSTER_TOKEN is set, and shows it to others: \
-             curl -H \"Authorization: Bearer $(cluster token)\"."
+            "{why} It is in {file}, which only the owner of the cluster can read. The command `cluster` finds it by \
+             itself, unless CLUSTER_TOKEN is set, and prints it for other clients: curl -H \"Authorization: Bearer \
+             $(cluster token)\"."
         );
         let refusal = Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("TokenFile", &file);
         let mut response = Refused::with_status(StatusCode::UNAUTHORIZED, refusal).into_response();

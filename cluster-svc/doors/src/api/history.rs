@@ -87,7 +87,7 @@ fn read_level(word: &str) -> Result<Level, Refusal> {
 
 fn read_place(text: &str) -> Result<Cursor, Refusal> {
     text.parse().map_err(|()| {
-        let message = format!("'{text}' is no place in the history. Use the Id of an event, such as 120.3.");
+        let message = format!("'{text}' is not a position in the history. Use the Id of an event, such as 120.3.");
         Refusal::new(code::ERROR_INVALID_PARAMETER, message).fact("After", text)
     })
 }

@@ -64,7 +64,7 @@ pub struct VersionsView {
 
 pub(super) fn rows() -> Vec<Row> {
     let versions = "Which version of its library each resource is open in, on every node that answers";
-    let reload = "Loads the library of a type anew, on every node that answers, for resources that do not run there";
+    let reload = "Loads the library of a type again, on every node that answers, for resources that do not run there";
     vec![
         row(Method::Get, "/dll/versions", versions, By::Itself, list).answers::<VersionsView>(),
         row(Method::Post, "/resource-types/{type}/reload", reload, By::Itself, renew).answers::<VersionsView>(),

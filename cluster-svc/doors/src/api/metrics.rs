@@ -139,7 +139,7 @@ fn of_quorum(sight: Sight<'_>, one: impl Fn(u64) -> Vec<Labelled>) -> Vec<Family
         Family::gauge("cluster_witness_dynamic_weight", witness, one(has_vote)),
         Family::gauge("cluster_votes", "Votes in force.", one(u64::from(view.votes))),
         Family::gauge("cluster_votes_needed", "Votes that keep quorum.", one(u64::from(view.needed))),
-        Family::gauge("cluster_votes_present", "Votes in force that are there.", one(u64::from(view.present))),
+        Family::gauge("cluster_votes_present", "Votes in force that are present.", one(u64::from(view.present))),
         Family::gauge("cluster_witness_epoch", epoch, one(view.witness.and_then(|w| w.epoch).unwrap_or(0))),
     ]
 }

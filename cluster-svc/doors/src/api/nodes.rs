@@ -104,6 +104,6 @@ async fn stop(
     let mut accepted = api.settled(Changed::Node(node), None).await;
     api.backend.stop();
     accepted.pending = true;
-    accepted.note = Some("The Cluster service of this node gives up everything it runs, then ends.".to_owned());
+    accepted.note = Some("The Cluster service of this node releases its groups, then stops.".to_owned());
     Ok(AcceptedAnswer(accepted).into_response())
 }

@@ -231,7 +231,7 @@ async fn stored(api: &Api, object: &Object) -> Answered<Vec<(String, clusreg::Va
 }
 
 fn half_way(code: u32) -> NotDone {
-    let text = format!("The resource library broke off with {} while it stored the properties.", code_name(code));
+    let text = format!("The resource library failed with {} while it stored the properties.", code_name(code));
     NotDone::unknown(text)
 }
 
@@ -286,8 +286,12 @@ impl Api {
         let uri = uri.parse().map_err(|_| Refusal::new(code::ERROR_INVALID_NAME, "It has no address."))?;
         let body = serde_json::to_value(Control { code, input: Some(BASE64.encode(input)) }).unwrap_or_default();
         let answer = self.forwarder.ask(self, node, hop, axum::http::Method::POST, &uri, Some(&body)).await?;
-        let strange =
-            |_| Refusal::new(code::ERROR_INVALID_DATA, "The node that owns the resource answered no control.");
+        let strange = |_| {
+            Refusal::new(
+                code::ERROR_INVALID_DATA,
+                "The node that owns the resource sent an invalid answer to the control code.",
+            )
+        };
         let answer: ControlResult = serde_json::from_value(answer).map_err(strange)?;
         Ok((answer.code, BASE64.decode(answer.output).unwrap_or_default()))
     }

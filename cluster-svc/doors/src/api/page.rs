@@ -62,7 +62,7 @@ async fn serve(uri: Uri, headers: HeaderMap) -> Response {
         return asset(media_type(path), file, cache, &headers);
     }
     if path.starts_with("assets/") {
-        return (StatusCode::NOT_FOUND, "The dashboard was built anew. Load the page again.\n").into_response();
+        return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n").into_response();
     }
     match file(INDEX) {
         Some(file) => asset(media_type(INDEX), file, "no-cache", &headers),
@@ -125,7 +125,7 @@ fn takes_gzip(asked: &HeaderMap) -> bool {
 async fn no_such_route(uri: Uri) -> Response {
     let is_lab = uri.path().strip_prefix(PREFIX).is_some_and(|p| p == "/lab" || p.starts_with("/lab/"));
     let text = if is_lab {
-        "This node is not the front of a lab. Faults can be made at the address that `cluster demo` or `cluster up` printed."
+        "This is the address of a node, not of a lab. Faults can be injected at the address that `cluster demo` or `cluster up` printed."
             .to_owned()
     } else {
         format!("There is nothing at {}. See {PREFIX}/openapi.json.", uri.path())

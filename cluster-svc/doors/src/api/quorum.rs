@@ -66,7 +66,7 @@ pub(super) async fn put(
     Body(body): Body<SetQuorum>,
 ) -> Answered<AcceptedAnswer> {
     if body.quorum_type.is_none() && body.quorum_resource.is_none() && body.max_quorum_log_size.is_none() {
-        let text = "Say which quorum is meant: QuorumType, QuorumResource, or both. Nothing was changed.";
+        let text = "Specify the quorum: QuorumType, QuorumResource, or both. Nothing was changed.";
         return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).into());
     }
     set(&api, waiting, hop, body).await
@@ -107,7 +107,7 @@ async fn set(api: &Api, waiting: Waiting, hop: Hop, body: SetQuorum) -> Answered
     let size = size(model, body.max_quorum_log_size)?;
     if body.is_without_witness()? {
         if body.quorum_resource.is_some() || body.path.is_some() {
-            let text = "NodeMajority has no witness: leave QuorumResource and Path out, or take another QuorumType.";
+            let text = "NodeMajority has no witness: leave QuorumResource and Path out, or choose another QuorumType.";
             return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).into());
         }
         let command = Command::SetQuorum { resource: None, kind: Witness::Disk, size: 0, path: String::new() };
@@ -148,8 +148,8 @@ fn size(model: Option<Model>, size: Option<u32>) -> Result<Option<u32>, Refusal>
         return Ok(size);
     }
     let text = format!(
-        "MaxQuorumLogSize tells the model too: that of {model} is {}. Leave it out, or leave QuorumType out to set the \
-         size of the log.",
+        "MaxQuorumLogSize also selects the model: that of {model} is {}. Leave it out, or leave QuorumType out to \
+         set the size of the log.",
         model.size()
     );
     Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("MaxQuorumLogSize", given).fact("QuorumType", model))
@@ -179,8 +179,8 @@ async fn kind(api: &Api, id: Guid, name: &str, hop: Hop) -> Result<Witness, Refu
     }
     let others = api.see(|sight| could_be(sight.state)).await?;
     let text = format!(
-        "'{name}' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Take a Physical Disk or \
-         a File Share Witness{others}."
+        "'{name}' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Use a Physical Disk \
+         or a File Share Witness{others}."
     );
     Err(Refusal::new(code::ERROR_NOT_QUORUM_CAPABLE, text).fact("Resource", name).into())
 }
@@ -204,13 +204,13 @@ fn suits(model: Option<Model>, kind: Witness, name: &str) -> Result<(), Refusal>
         (Witness::Disk, Witness::Disk) | (Witness::FileShare, Witness::FileShare) => Ok(()),
         (Witness::Disk, Witness::FileShare) => {
             let text = format!(
-                "'{name}' is no storage (its class is not CLUS_RESCLASS_STORAGE), and this model needs a disk. Take \
-                 NodeAndFileShareMajority with it, or another resource."
+                "'{name}' is not a storage resource (its class is not CLUS_RESCLASS_STORAGE), and this model needs a \
+                 disk. Use NodeAndFileShareMajority with it, or another resource."
             );
             Err(Refusal::new(code::ERROR_NOT_QUORUM_CLASS, text).fact("Resource", name))
         }
         (Witness::FileShare, Witness::Disk) => {
-            let text = format!("'{name}' is a disk. Take NodeAndDiskMajority with it, or name a file share witness.");
+            let text = format!("'{name}' is a disk. Use NodeAndDiskMajority with it, or name a file share witness.");
             Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("Resource", name))
         }
     }

@@ -199,7 +199,7 @@ pub(super) async fn delete(
     let wait = check_wait(asked.wait)?;
     let segments = uri.path().strip_prefix(PREFIX).map_or(0, |rest| rest.matches('/').count());
     if segments > 2 && asked.key.is_none() {
-        let text = "What is deleted is named in the query, because addresses are shortened on their way: \
+        let text = "Name the key to delete in the query, because clients and proxies may normalize the path: \
                     /registry?key=Groups%5CName.";
         return Err(Refusal::new(code::ERROR_INVALID_NAME, text).into());
     }
@@ -308,7 +308,7 @@ fn path_of(uri: &Uri, key: Option<String>) -> Result<String, Refusal> {
     let segments = rest.split('/').skip(1).map(decode).collect::<Result<Vec<String>, Refusal>>()?;
     let is_shortened = segments.iter().any(|name| matches!(name.as_str(), "" | "." | ".."));
     if is_shortened || key.is_some() {
-        let text = "The address does not say for certain which key is meant. Name it in the query: /registry?key=Groups%5CName.";
+        let text = "The key in the URL path is ambiguous. Name it in the query: /registry?key=Groups%5CName.";
         return Err(Refusal::new(code::ERROR_INVALID_NAME, text).fact("Path", rest));
     }
     Ok(segments.join("\\"))

@@ -262,7 +262,9 @@ async fn checkpoint(
                     format!("The registry of the node that owns '{name}' has no key '{key}'.")
                 }
                 code::ERROR_INVALID_PARAMETER => {
-                    format!("'{key}' is no key: write it without a backslash at either end, like Software\\App.")
+                    format!(
+                        "'{key}' is not a valid key: write it without a backslash at either end, like Software\\App."
+                    )
                 }
                 other => format!("The checkpoint of '{key}' was refused ({}).", code_name(other)),
             };

@@ -63,7 +63,7 @@ fn of_quorum() -> Vec<Row> {
 fn of_configuration() -> Vec<Row> {
     use Method::{Get, Put};
     let read = "The whole configuration as a document: TOML, or JSON with format=json";
-    let write = "Makes the cluster as a document says, TOML or JSON; dry_run=true only tells how it differs";
+    let write = "Applies a configuration document, TOML or JSON; dry_run=true only reports the differences";
     vec![
         row(Get, "/configuration", read, By::Truth, configuration::show).answers_with(Shape::Text).asks(&["format"]),
         row(Put, "/configuration", write, By::TruthAlone, configuration::apply)
@@ -100,7 +100,7 @@ fn of_registry() -> Vec<Row> {
 fn of_history() -> Vec<Row> {
     use Method::{Get, Post};
     vec![
-        row(Get, "/settled", "How an object stands when it has come to rest", By::Truth, change::show_settled)
+        row(Get, "/settled", "Waits until an object has settled and returns its state", By::Truth, change::show_settled)
             .answers::<views::Accepted>()
             .asks(&["node", "group", "resource", "quorum", "wait"]),
         row(Get, "/events", "What happened, newest last", By::Truth, history::events)
@@ -138,6 +138,6 @@ fn of_history() -> Vec<Row> {
         row(Post, "/dashboard", "A link that opens the dashboard in a browser, once", By::Itself, browser::link)
             .answers::<browser::DashboardLink>(),
         row(Get, "/openapi.json", "This description", By::Itself, openapi::show),
-        row(Get, METRICS, "Numbers for Prometheus", By::Itself, metrics::show).answers_with(Shape::Text),
+        row(Get, METRICS, "Metrics for Prometheus", By::Itself, metrics::show).answers_with(Shape::Text),
     ]
 }

@@ -69,7 +69,7 @@ pub struct RotationView {
 
 pub(super) fn rows() -> Vec<Row> {
     let rotate = "Gives a cluster on several machines another secret, so that evicted machines, old tokens and old backups are refused";
-    let take = "Gives this node the next secret of the cluster; nodes tell it each other";
+    let take = "Gives this node the next secret of the cluster; only nodes send this";
     vec![
         row(Method::Post, "/cluster/secret", rotate, By::TruthAlone, rotate_secret)
             .takes::<Rotation>()
@@ -98,16 +98,16 @@ async fn rotate_secret(
 ) -> Answered<Json<RotationView>> {
     let former = guard.token();
     if tls::authority_of(&former).is_none() {
-        let text = "All nodes of this cluster live on one machine, where the rights on their folders keep the secret. Only a cluster on \
-                    several machines gets another one.";
+        let text = "All nodes of this cluster run on one machine, where folder permissions protect the secret. Only \
+                    a cluster on several machines can rotate it.";
         return Err(Refusal::new(code::ERROR_NOT_SUPPORTED, text).into());
     }
     let present = members(&api).await?;
     if let Some(leaving) = present.iter().find(|one| one.is_leaving) {
         let name = &leaving.name;
         let text = format!(
-            "'{name}' is being evicted and still gives up its groups. Begin again when `cluster node list` does not show it any more, so that \
-             it does not hear of the new secret."
+            "'{name}' is being evicted and is still releasing its groups. Try again when `cluster node list` no \
+             longer shows it, so that it does not receive the new secret."
         );
         return Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text).fact("Node", name).into());
     }
@@ -115,8 +115,9 @@ async fn rotate_secret(
     if !down.is_empty() && !leave_out {
         let down = down.join(", ");
         let text = format!(
-            "Not up: {down}. Who is down does not hear of the new secret, and would have to join again afterwards. Start it first, or \
-             evict it if it is gone for good. To go on without it: `cluster rotate-secret --leave-out`."
+            "Not up: {down}. A node that is down does not receive the new secret, and would have to join again \
+             afterwards. Start it first, or evict it if it is gone for good. To go on without it: `cluster \
+             rotate-secret --leave-out`."
         );
         return Err(Refusal::new(code::ERROR_CLUSTER_NODE_DOWN, text).fact("Nodes", down).into());
     }
@@ -198,8 +199,8 @@ impl Giving<'_> {
             let Some((name, why)) = trouble else { continue };
             if Instant::now() >= end {
                 let text = format!(
-                    "'{name}' did not take the new secret: {why} The cluster goes on with the one that it has. Bring the node in order, or stop \
-                     it and add --leave-out, and begin again."
+                    "'{name}' did not take the new secret: {why} The cluster keeps its current secret. Repair the \
+                     node, or stop it and add --leave-out, and try again."
                 );
                 return Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text).fact("Node", name).into());
             }
@@ -242,7 +243,7 @@ mod tests {
             let fake = Fake::new();
             let server = Server::start(&fake).await;
             let (status, body) = server.send("POST", "/cluster/secret", None).await;
-            assert!(status == 409 && body.contains("live on one machine"), "{status} {body}");
+            assert!(status == 409 && body.contains("run on one machine"), "{status} {body}");
         });
     }
 }

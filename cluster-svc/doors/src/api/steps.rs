@@ -49,7 +49,7 @@ pub(super) struct StepsView {
 pub(super) async fn show(State(api): State<Api>, Asked(which): Asked<Which>, hop: Hop) -> Answered<Json<StepsView>> {
     let limit = which.limit.unwrap_or(DEFAULT_STEPS);
     if limit > MOST_STEPS {
-        let text = format!("At most {MOST_STEPS} steps are told. Ask for fewer.");
+        let text = format!("At most {MOST_STEPS} steps are returned. Ask for fewer.");
         return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text).fact("Maximum", MOST_STEPS).into());
     }
     let mut view = StepsView { steps: own(&api), silent: Vec::new() };

@@ -94,7 +94,7 @@ impl Methods {
             55 | 57..=65 | 90 | 91 | 99 | 100 | 107 | 114 | 115 | 137..=139 | 147 | 155 => self.call_port(method, stub),
             _ => self.call_object(method, stub).unwrap_or_else(|| {
                 // The first evening with an unknown client is then a list of work.
-                tracing::warn!("{user} called method {method} of the cluster protocol, which is not there");
+                tracing::warn!("{user} called method {method} of the cluster protocol, which is not implemented");
                 Err(fault::OP_RANGE)
             }),
         }
@@ -102,7 +102,7 @@ impl Methods {
 
     fn with<I: Get, O: Put>(&mut self, stub: &[u8], method: impl FnOnce(&mut Self, I) -> O) -> Results {
         let input = I::get(&mut Reader::new(stub)).map_err(|garbage| {
-            tracing::warn!("{} sent parameters that make no sense: {garbage}", self.user);
+            tracing::warn!("{} sent malformed parameters: {garbage}", self.user);
             fault::BAD_STUB
         })?;
         let mut to = Writer::default();

@@ -50,13 +50,14 @@ pub struct ForeignClients {
     /// Serve programs that speak the protocol of the real clusapi.dll here, such as Samba's rpcclient; port 0 is any free one
     #[arg(long, value_name = "ADDRESS")]
     pub cmrp: Option<SocketAddrV4>,
-    /// Tell them the port here, where they ask for it: port 135 of an address
+    /// Serve the RPC endpoint mapper here, which those programs ask for the port: port 135 of an address
     #[arg(long, value_name = "ADDRESS", requires = "cmrp")]
     pub cmrp_mapper: Option<SocketAddrV4>,
-    /// Who may: a file with lines NAME:PASSWORD that nobody else can read [default: admin, with the token of the cluster]
+    /// Users who may connect: a file with lines NAME:PASSWORD that nobody else can read [default: admin, with the token
+    /// of the cluster]
     #[arg(long, value_name = "FILE", requires = "cmrp")]
     pub cmrp_users: Option<PathBuf>,
-    /// Ask nobody who he is: every program of this computer may administer the cluster
+    /// No authentication: every program of this computer may administer the cluster
     #[arg(long, requires = "cmrp", conflicts_with = "cmrp_users")]
     pub cmrp_open: bool,
     /// Nobody asked for it: an address that cannot be had is left out.
@@ -77,7 +78,7 @@ pub struct Served {
 #[derive(Debug, thiserror::Error)]
 pub enum CmrpError {
     /// The address.
-    #[error("foreign clients cannot be served at {address}: {reason}")]
+    #[error("clients of the cluster protocol cannot be served at {address}: {reason}")]
     Listen {
         /// Which one.
         address: SocketAddrV4,
@@ -94,7 +95,7 @@ pub enum CmrpError {
     },
     /// Everybody, from everywhere.
     #[error(
-        "--cmrp-open lets everybody in who reaches {0}; take an address of 127.0.0.0/8, or name users with --cmrp-users"
+        "--cmrp-open admits anyone who can reach {0}; use an address in 127.0.0.0/8, or name users with --cmrp-users"
     )]
     Open(SocketAddrV4),
 }
@@ -239,7 +240,7 @@ impl Hall {
         let _leaves = Leaves(&self.guests);
         if guests > CONNECTIONS {
             tracing::warn!(
-                "{CONNECTIONS} clients of the cluster protocol are connected already; one more was hung up on"
+                "{CONNECTIONS} clients of the cluster protocol are connected already; a new connection was refused"
             );
             return Ok(());
         }
@@ -248,7 +249,7 @@ impl Hall {
         let mut connection = Connection::new(&[CLUSAPI, SERVICES], here.port(), group, accounts.clone(), chance());
         let (mut methods, mut out) = (None::<Methods>, Vec::new());
         let Ok(session) = Session::open(&self.endpoint, None) else {
-            tracing::warn!("a client of the cluster protocol came, and no node answers");
+            tracing::warn!("a client of the cluster protocol connected, but no node answers");
             return Ok(());
         };
         let session = Arc::new(session);
@@ -382,7 +383,7 @@ fn users(file: &std::path::Path) -> Result<Vec<Account>, CmrpError> {
         _ => Err(failed(format!("line {} is not NAME:PASSWORD", number + 1))),
     });
     let accounts = accounts.collect::<Result<Vec<Account>, CmrpError>>()?;
-    if accounts.is_empty() { Err(failed("names nobody; write lines NAME:PASSWORD".to_owned())) } else { Ok(accounts) }
+    if accounts.is_empty() { Err(failed("lists no users; write lines NAME:PASSWORD".to_owned())) } else { Ok(accounts) }
 }
 
 /// What can be copied into a terminal to try it: the list of all resources, or the test suite of the protocol where the port is not told.

@@ -190,7 +190,9 @@ pub(crate) fn read(state: &ClusterState, ask: Ask) -> Result<Told, Refusal> {
         | Ask::Control { .. }
         | Ask::Change { .. }
         | Ask::Watch { .. }
-        | Ask::Crypt { .. } => Err(Refusal::new(code::ERROR_INVALID_PARAMETER, "This is no question about the state.")),
+        | Ask::Crypt { .. } => {
+            Err(Refusal::new(code::ERROR_INVALID_PARAMETER, "This request is not a query of the cluster state."))
+        }
     }
 }
 

@@ -146,7 +146,7 @@ pub(super) fn related(state: &ClusterState, of: &Object, relation: Relation) -> 
             all.map(|(object, _)| object).filter(|object| state.providers(object).contains(of)).collect()
         }
         _ => {
-            let text = "This kind of object has no such neighbours.";
+            let text = "This kind of object has no related objects of that kind.";
             return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text));
         }
     };
@@ -186,10 +186,10 @@ pub(super) fn may_depend(state: &ClusterState, dependent: &str, provider: &str) 
     let (dependent, provider) = (find(dependent)?, find(provider)?);
     let no = |code, why: &str| Err(Refusal::new(code, why));
     if dependent.id == provider.id || dependent.group != provider.group {
-        return no(code::ERROR_INVALID_PARAMETER, "A resource depends on another one of its own group.");
+        return no(code::ERROR_INVALID_PARAMETER, "A resource can only depend on another resource of its own group.");
     }
     if dependent.config.dependencies.names(provider.id) {
-        return no(code::ERROR_DEPENDENCY_ALREADY_EXISTS, "It depends on it already.");
+        return no(code::ERROR_DEPENDENCY_ALREADY_EXISTS, "The dependency already exists.");
     }
     let all = state.resources.values().map(|r| (r.id, r.config.dependencies.clone())).collect();
     let expression = dependent.config.dependencies.with(provider.id);

@@ -24,7 +24,7 @@ pub(super) async fn carry_out(backend: &dyn Backend, order: Order, reason: &str)
     let answer = backend.submit(command).await?;
     if let Some(created) = created {
         // Whatever happens from here on, it was created.
-        let unseen = || NotDone::unknown("The object was created, and this node can not say any more what it is.");
+        let unseen = || NotDone::unknown("The object was created, but this node can no longer look it up.");
         let state = backend.look().await.map_err(|_| unseen())?.state;
         return objects::one(&state, &created).map_err(|_| unseen());
     }
@@ -185,7 +185,7 @@ async fn set_quorum(
             Ok(Told::Done)
         }
         Ok(None) => {
-            let text = "The type of this resource cannot be the quorum resource; take a disk or a file share witness.";
+            let text = "The type of this resource cannot be the quorum resource; use a disk or a file share witness.";
             Err(Refusal::new(code::ERROR_NOT_QUORUM_CAPABLE, text).into())
         }
         Err(Not::Here(node)) => Ok(Told::Elsewhere(address_of(backend, node).await?)),

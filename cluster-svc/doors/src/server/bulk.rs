@@ -109,7 +109,7 @@ async fn take(from: &Arc<Semaphore>, count: u32) -> Result<OwnedSemaphorePermit,
 }
 
 fn busy() -> Refusal {
-    let text = "Too much heavy work is being done at this moment, or too many big answers are being taken. Ask again when some is done.";
+    let text = "Too many expensive requests or large downloads are in progress. Try again in a moment.";
     Refusal::new(RPC_S_SERVER_TOO_BUSY, text)
 }
 

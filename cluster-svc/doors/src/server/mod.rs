@@ -127,8 +127,8 @@ async fn serve_over(
                     let Some(tls) = tls else { return attend(stream, routes, guest, ending).await };
                     match tokio::time::timeout(HANDSHAKE_LIMIT, tls.accept(stream)).await {
                         Ok(Ok(stream)) => attend(stream, routes, guest, ending).await,
-                        Ok(Err(error)) => tracing::debug!("a client did not get through TLS: {error}"),
-                        Err(_) => tracing::debug!("a client did not get through TLS in time"),
+                        Ok(Err(error)) => tracing::debug!("a client did not complete the TLS handshake: {error}"),
+                        Err(_) => tracing::debug!("a client did not complete the TLS handshake in time"),
                     }
                 });
             }
@@ -203,7 +203,7 @@ async fn turn_away(mut stream: TcpStream) -> io::Result<()> {
         }
     }
     let text = format!(
-        "{MAX_CONNECTIONS} connections are at work here, or the last descriptors are kept for the cluster itself. \
+        "{MAX_CONNECTIONS} connections are in use, or the last file descriptors are reserved for the cluster itself. \
          Nothing was changed. Close connections, or ask again in a moment."
     );
     let error = RefusalView::of(&Refusal::new(RPC_S_SERVER_TOO_BUSY, text));

@@ -51,7 +51,7 @@ async fn idle_connections_make_room_and_those_at_work_do_not() {
     let mut next = TcpStream::connect(address).await.expect("accepted");
     let refused = ask(&mut next).await;
     assert!(refused.starts_with("HTTP/1.1 503"), "{refused}");
-    assert!(refused.contains("connections are at work here"), "{refused}");
+    assert!(refused.contains("connections are in use"), "{refused}");
     release.add_permits(MAX_CONNECTIONS);
     let mut answer = [0; 256];
     let got = working[0].read(&mut answer).await.expect("an answer");

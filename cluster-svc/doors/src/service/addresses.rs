@@ -22,7 +22,7 @@ pub(super) fn check(text: &str) -> Result<String, String> {
     let is_good = host(text).is_some_and(|host| host.is_ipv4() && !host.is_unspecified());
     match text.split_once('/') {
         Some((_, length)) if is_good && is_length(length) => Ok(text.to_owned()),
-        _ => Err("take an IPv4 address and the length of its subnet, 8 to 30, as in 10.0.0.1/24".into()),
+        _ => Err("use an IPv4 address and the length of its subnet, 8 to 30, as in 10.0.0.1/24".into()),
     }
 }
 
@@ -55,7 +55,7 @@ pub(super) async fn listen(
                 Ok(listener) => all.push(listener),
                 Err(error) if error.kind() == ErrorKind::AddrInUse && wished == 0 => break,
                 Err(error) => {
-                    let text = format!("cannot listen on {host}, port {port}: {error}; take another address or port");
+                    let text = format!("cannot listen on {host}, port {port}: {error}; use another address or port");
                     return Err(Trouble::no_port(text));
                 }
             }
@@ -65,7 +65,7 @@ pub(super) async fn listen(
         }
     }
     let all = interfaces.join(", ");
-    Err(Trouble::no_port(format!("no port is free at all of {all}; take other addresses")))
+    Err(Trouble::no_port(format!("no single port is free on all of {all}; use other addresses")))
 }
 
 /// Listens at `wanted`; with port 0 at the port of the last time. The process that had it ends in this moment, at the
@@ -81,7 +81,7 @@ pub(super) async fn bind(wanted: SocketAddr, last: Option<SocketAddr>) -> Result
         }
     }
     TcpListener::bind(wanted).await.map_err(|error| {
-        Trouble::no_port(format!("cannot listen on {wanted}: {error}; take another port, or port 0 for any"))
+        Trouble::no_port(format!("cannot listen on {wanted}: {error}; use another port, or port 0 for any"))
     })
 }
 

@@ -66,11 +66,11 @@ impl Again {
     pub(super) fn replace_process(self, before: &[OsString]) -> String {
         let executable = match own_executable() {
             Ok(executable) => executable,
-            Err(error) => return format!("the service cannot start over: {error}; start it again"),
+            Err(error) => return format!("the service cannot restart itself: {error}; start it again"),
         };
         let mut command = Command::new(executable);
         command.args(before.iter().skip(1)).args(self.options).envs(umask::users());
-        format!("the service cannot start over: {}; start it again", command.exec())
+        format!("the service cannot restart itself: {}; start it again", command.exec())
     }
 }
 
@@ -84,7 +84,7 @@ pub(super) async fn rejoin(sponsors: &[String], known: &Identity, address: &str,
         let trouble = match join::join(sponsors, applicant).await {
             Ok(membership) if membership.lineage > known.lineage => return membership,
             Ok(membership) if membership.lineage == known.lineage && known.has_forgotten => return membership,
-            Ok(_) => "the sponsor belongs to the line of descent that was forced out".to_owned(),
+            Ok(_) => "the sponsor belongs to the lineage that a forced quorum has replaced".to_owned(),
             Err(error) => error.to_string(),
         };
         // The same trouble is told once.

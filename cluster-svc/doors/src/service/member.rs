@@ -101,7 +101,9 @@ async fn join_anew(
         sponsors.extend(known.into_iter().flat_map(|identity| identity.peers.values().cloned()));
     }
     if sponsors.is_empty() {
-        return Err("nobody knows where the other nodes are; add --join ADDRESS of one of them".to_owned().into());
+        return Err("the addresses of the other nodes are unknown; add --join ADDRESS of one of them"
+            .to_owned()
+            .into());
     }
     let secrets = secrets(options, known)?;
     let applicant = Applicant { name: &options.node, address, secrets: &secrets, returns: true };
@@ -138,7 +140,7 @@ async fn go_on(
                 of.display(),
                 identity.name,
                 identity.cluster,
-                "To make a cluster of its own of the copy, start it with --as-copy"
+                "To turn the copy into a separate cluster, start it with --as-copy"
             )
             .into());
         }
@@ -164,13 +166,12 @@ async fn join_again(
     log: &LogWriter,
 ) -> Result<Identity, Trouble> {
     let directory = folders.directory.display();
-    let told =
-        format!("{directory} was put back from a copy, and has forgotten what node '{}' did since", identity.name);
+    let told = format!("{directory} was restored from a copy, and lacks what node '{}' did since", identity.name);
     let remedy = "If this folder is all that is left of the cluster, start it with --as-copy";
     let sponsors: Vec<String> = identity.peers.values().filter(|address| !address.is_empty()).cloned().collect();
     if sponsors.is_empty() {
         return Err(format!(
-            "{told}. It knows no other node that could fill it; if there are any, start it with --rebuild --join ADDRESS. {remedy}"
+            "{told}. It knows no other node to rebuild from; if there are any, start it with --rebuild --join ADDRESS. {remedy}"
         )
         .into());
     }
@@ -203,7 +204,7 @@ fn secrets(options: &RunOptions, known: Option<&Identity>) -> Result<Secrets, St
         let read = text.to_str().and_then(Secret::read);
         return read
             .map(Into::into)
-            .ok_or_else(|| format!("the variable {SECRET_VARIABLE} holds no secret; take that of a member"));
+            .ok_or_else(|| format!("the variable {SECRET_VARIABLE} holds no secret; use that of a member"));
     }
     let missing = "joining needs the secret of the cluster; name a file that holds it with --secret-file, the identity.json in the \
                    folder of a member for example";

@@ -54,7 +54,7 @@ impl std::str::FromStr for ClusterAddress {
             let mask = Ipv4Addr::from(u32::MAX << (32 - length));
             Some(ClusterAddress { address: address.to_string(), mask: mask.to_string() })
         };
-        read().ok_or("take a free address and the length of its subnet, as in 10.0.0.100/24")
+        read().ok_or("use a free address and the length of its subnet, as in 10.0.0.100/24")
     }
 }
 
@@ -79,7 +79,7 @@ impl Public {
         let Some(tls) = tls else { return Ok(None) };
         let at = SocketAddr::new(options.listen.ip(), api_port);
         let listener = TcpListener::bind(at).await.map_err(|error| {
-            Trouble::no_port(format!("the API cannot be served at {at}: {error}; take another port with --api"))
+            Trouble::no_port(format!("the API cannot be served at {at}: {error}; use another port with --api"))
         })?;
         write_authority(&folders.directory, secret)?;
         Ok(Some(Public { listener, at, tls }))
@@ -114,7 +114,7 @@ pub(super) fn words(options: &RunOptions, identity: &Identity, public: &Public, 
     let mut text = match (options.form, options.join.is_empty()) {
         (true, _) => format!("Node {name} has formed the cluster {}.\n", options.cluster_name),
         (false, false) => format!("Node {name} has joined the cluster.\n"),
-        (false, true) => format!("Node {name} goes on.\n"),
+        (false, true) => format!("Node {name} resumes as a member.\n"),
     };
     if options.setup {
         text.push_str("It does not run yet. `systemctl enable --now wolfden` starts it, now and with the machine; `cluster node run` in this terminal.\n");

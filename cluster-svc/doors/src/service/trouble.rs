@@ -70,13 +70,13 @@ impl Trouble {
         let remedy = match (self.is_data && !of_lab, self.is_identity) {
             (false, _) => "",
             (true, false) => {
-                ". If other nodes of its cluster run, start it with --rebuild: it is filled anew from them, and what is there \
-                 is kept aside. Otherwise put back a copy of the folder"
+                ". If other nodes of its cluster run, start it with --rebuild: its store is rebuilt from them, and \
+                 the old one is kept aside. Otherwise restore a copy of the folder"
             }
             (true, true) => {
-                ". Put back a copy of the file; or, if other nodes of its cluster run, start it with --rebuild --join ADDRESS \
-                 --secret-file FILE, the address and the identity.json of one of them: it is filled anew, and what is there is \
-                 kept aside"
+                ". Restore a copy of the file; or, if other nodes of its cluster run, start it with --rebuild --join \
+                 ADDRESS --secret-file FILE, the address and the identity.json of one of them: its store is rebuilt, \
+                 and the old one is kept aside"
             }
         };
         eprintln!("cluster-svc: {}{remedy}", self.text);

@@ -27,7 +27,7 @@ impl Node {
         let line =
             |level, component, text| LogLine { at: self.parts.clock.shown(), process_id, level, component, text };
         match message {
-            FromMonitor::Hello { .. } => self.parts.log.warning("RHS", "a monitor said hello twice".into()),
+            FromMonitor::Hello { .. } => self.parts.log.warning("RHS", "a monitor repeated its handshake".into()),
             FromMonitor::LeasePing { stamp } => {
                 let now = self.parts.clock.now();
                 let remaining_ms = self.parts.engine.lease_of(monitor.key).map_or(0, |until| until.since(now).0);
@@ -130,7 +130,7 @@ impl Node {
             },
             // Answers to the command line, which drives a monitor of its own.
             FromMonitor::Probed { .. } | FromMonitor::Inspected { .. } => {
-                self.parts.log.warning("RHS", "a monitor answered a question that was not asked".into());
+                self.parts.log.warning("RHS", "a monitor sent an unexpected answer".into());
             }
             FromMonitor::QuorumResourceLost { resource } => {
                 self.quorum_resource_lost(resource);

@@ -25,7 +25,7 @@ impl Node {
         self.parts.store.save_identity_for(identity.clone(), self.parts.directory.clone(), Some(safe));
         self.tell_secrets();
         tokio::spawn(async move {
-            let text = "This node could not write its identity file. Look at the space on its disk, and try again.";
+            let text = "This node could not write its identity file. Check the free space on its disk, and try again.";
             let refusal = || Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text);
             let _ = answer.send(is_safe.await.unwrap_or(false).then_some(()).ok_or_else(refusal));
         });
@@ -42,7 +42,7 @@ impl Node {
             (secrets.present, secrets.next, secrets.former);
         self.parts.store.save_identity(identity.clone(), self.parts.directory.clone());
         self.tell_secrets();
-        self.parts.log.line("CS", "the cluster has another secret; who shows the former one is refused".into());
+        self.parts.log.line("CS", "the cluster secret was rotated; the previous one is no longer accepted".into());
     }
 
     fn tell_secrets(&self) {

@@ -112,9 +112,9 @@ impl Node {
             // Also a start that knows nothing of this must not use it.
             self.parts.identity.has_forgotten = true;
             self.parts.store.save_identity(self.parts.identity.clone(), self.parts.directory.clone());
-            "the store of this node was put back to an earlier state".to_owned()
+            "the store of this node was rolled back to an earlier state".to_owned()
         } else {
-            format!("quorum was forced elsewhere (line of descent {lineage})")
+            format!("quorum was forced elsewhere (lineage {lineage})")
         };
         let text = format!("{why}; this node puts its store aside and joins again through {}", sponsors.join(", "));
         self.parts.log.warning("CS", text);
@@ -142,7 +142,7 @@ impl Node {
             component: Component::Node,
             event: None,
             parameters: Vec::new(),
-            text: format!("This node is no member of its cluster any more: {reason}."),
+            text: format!("This node is no longer a member of its cluster: {reason}."),
             subject: Some(Subject::Node(name.clone())),
             why: Vec::new(),
             step: None,

@@ -32,7 +32,8 @@ impl Node {
         match self.phase {
             Phase::Running => {}
             Phase::Stopping => {
-                let text = format!("not everything was given up within {} s; ending anyway", STOP_LIMIT.as_secs());
+                let text =
+                    format!("the orderly shutdown did not finish within {} s; stopping anyway", STOP_LIMIT.as_secs());
                 self.parts.log.warning("CS", text);
                 self.phase = Phase::MonitorsEnding;
             }

@@ -49,7 +49,8 @@ impl CommandWorld {
     /// # Errors
     /// Why the DLL cannot be hosted here, in words.
     pub fn wake(dll_name: &str) -> Result<CommandWorld, String> {
-        let executable = own_executable().map_err(|error| format!("the own executable cannot be found: {error}"))?;
+        let executable =
+            own_executable().map_err(|error| format!("the executable of this process cannot be found: {error}"))?;
         let cache = prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
         let (folder, lock) = own_folder(&cache.join("commands"))?;
         let prefix = folder.join(prefix::FOLDER);
@@ -108,7 +109,7 @@ fn wait(program: &mut Child) {
 
 /// A folder of this command's own, and its lock. Folders of commands that are gone are removed.
 fn own_folder(all: &Path) -> Result<(PathBuf, File), String> {
-    let failed = |error: std::io::Error| format!("{}: {error}; check the rights on the directory", all.display());
+    let failed = |error: std::io::Error| format!("{}: {error}; check the permissions of the directory", all.display());
     let open = |path: PathBuf| OpenOptions::new().write(true).create(true).truncate(false).open(path).map_err(failed);
     // The folder may lie where everybody can make one of this name.
     private::folder(all).map_err(failed)?;

@@ -60,14 +60,14 @@ fn loader(named: Option<PathBuf>, path: Option<std::ffi::OsString>) -> Result<Pa
         return if named.is_file() {
             Ok(named)
         } else {
-            Err(format!("{WINE_VARIABLE} names {}, which is no file", named.display()))
+            Err(format!("{WINE_VARIABLE} names {}, which is not a file", named.display()))
         };
     }
     let known = LOADERS.iter().map(PathBuf::from);
     let dirs: Vec<PathBuf> = path.map(|path| std::env::split_paths(&path).collect()).unwrap_or_default();
     let in_path = ["wine64", "wine"].into_iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name)));
     let mut found = in_path.clone().filter(|file| file.ends_with("wine64")).chain(known).chain(in_path);
-    found.find(|file| file.is_file()).ok_or_else(|| format!("Windows DLLs need Wine, which is not there. {REMEDY}"))
+    found.find(|file| file.is_file()).ok_or_else(|| format!("Windows DLLs need Wine, which is not installed. {REMEDY}"))
 }
 
 /// The major version in what `wine --version` says, e.g. `wine-8.0 (Debian 8.0~repack-4)`.

@@ -121,7 +121,7 @@ fn monitor(arguments: &[OsString]) -> String {
         is_there
     });
     if !is_ready {
-        return format!("the Windows world of this node was not ready within {} s", WORLD_LIMIT.as_secs());
+        return format!("the Wine session of this node was not ready within {} s", WORLD_LIMIT.as_secs());
     }
     become_wine(&installation, &prefix, arguments)
 }

@@ -47,7 +47,7 @@ pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), P
     if prefix.join(HIVE).is_file() {
         return Ok(());
     }
-    let failed = |error: io::Error| format!("{}: {error}; check the rights on the directory", prefix.display());
+    let failed = |error: io::Error| format!("{}: {error}; check the permissions of the directory", prefix.display());
     // A monitor and an application may want it at the same moment.
     let lock = OpenOptions::new().write(true).create(true).truncate(false).open(prefix.with_extension("lock"));
     let lock = lock.map_err(failed)?;
@@ -97,7 +97,7 @@ fn template(dir: &Path, installation: &Installation) -> Result<PathBuf, Problem>
     let name: String =
         version.chars().map(|c| if c.is_ascii_alphanumeric() || c == '.' || c == '-' { c } else { '_' }).collect();
     let (template, new) = (dir.join(format!("{name}.{FORM}")), dir.join(format!("{name}.{FORM}.new")));
-    let failed = |error: io::Error| format!("{}: {error}; check the rights on the directory", dir.display());
+    let failed = |error: io::Error| format!("{}: {error}; check the permissions of the directory", dir.display());
     private::folder(dir).map_err(failed)?;
     let lock = OpenOptions::new().write(true).create(true).truncate(false).open(dir.join("lock")).map_err(failed)?;
     hold(&lock).map_err(failed)?;
@@ -135,7 +135,7 @@ fn version(loader: &Path) -> Result<String, Problem> {
             installation::OLDEST_MAJOR
         )),
         None => Err(format!(
-            "{} does not say which version of Wine it is, but {version:?}; name another program in {}",
+            "{} printed no Wine version, but {version:?}; name another program in {}",
             loader.display(),
             installation::WINE_VARIABLE
         )),
@@ -273,7 +273,7 @@ mod tests {
     #[test]
     fn a_program_that_is_not_wine_is_told() {
         let problem = version(Path::new("/bin/echo")).expect_err("echo is not Wine");
-        assert!(problem.contains("does not say which version"), "{problem}");
+        assert!(problem.contains("printed no Wine version"), "{problem}");
         let problem = version(Path::new("/no/wine")).expect_err("not there");
         assert!(problem.contains("cannot be started"), "{problem}");
     }

@@ -168,12 +168,12 @@ async fn run(
     };
     let how = tokio::select! {
         _ = child.wait() => "ended",
-        () = shared.stop.notified() => "is not needed any more",
+        () = shared.stop.notified() => "is no longer needed",
         () = late => "did not get ready",
         () = silent(&shared) => "does not answer: its wineserver is gone",
     };
     forget(&ground.run_dir);
-    ground.log.line("RHS", format!("the Windows world of this node {how}"));
+    ground.log.line("RHS", format!("the Wine session of this node {how}"));
     drop(stdin);
     end(&ground).await;
     // Gone already is as good.
@@ -201,7 +201,7 @@ async fn silent(shared: &Shared) {
 fn get_ready(ground: &Ground) {
     let written = std::fs::write(ready_file(&ground.run_dir), "");
     match written {
-        Ok(()) => ground.log.line("RHS", "the Windows world of this node is ready".into()),
+        Ok(()) => ground.log.line("RHS", "the Wine session of this node is ready".into()),
         Err(error) => ground.log.error("RHS", format!("{}: {error}", ready_file(&ground.run_dir).display())),
     }
 }

@@ -44,7 +44,7 @@ pub(super) enum Trouble {
     #[error("{0}")]
     Cut(String),
     /// The system refused something.
-    #[error("{path}: {error}; see that the quorum device is connected, may be written and has room")]
+    #[error("{path}: {error}; check that the quorum device is connected, is writable and has free space")]
     Io {
         /// Where.
         path: PathBuf,
@@ -62,7 +62,7 @@ pub(super) enum Trouble {
         host: NodeId,
     },
     /// What says that it is ours is gone.
-    #[error("what said that epoch {epoch} owns {folder} is gone: the device was emptied or replaced")]
+    #[error("the record that epoch {epoch} owns {folder} is gone: the device was emptied or replaced")]
     Emptied {
         /// Ours.
         epoch: u64,
@@ -70,7 +70,7 @@ pub(super) enum Trouble {
         folder: PathBuf,
     },
     /// Too many claim it at once.
-    #[error("the ownership of {0} changes all the time; see which nodes arbitrate for it")]
+    #[error("the ownership of {0} keeps changing; check which nodes arbitrate for it")]
     Contested(PathBuf),
     /// There is no store of this voter.
     #[error("there is no store of {voter} in {folder}: the device was emptied or replaced")]

@@ -191,11 +191,11 @@ fn what_the_system_refuses_is_told_with_the_place() {
         assert!(text.contains(part) && text.contains(&folder.path().display().to_string()), "{text}");
     };
     fs::write(&device.folder, "no folder").expect("written");
-    check(device.claim(NODE).expect_err("no folder"), "has room");
+    check(device.claim(NODE).expect_err("no folder"), "has free space");
     fs::remove_file(&device.folder).expect("ours");
     let claim = device.claim(NODE).expect("claimed");
     fs::write(device.voter_folder(VOTER), "no folder").expect("written");
-    check(device.copy_newest(&claim, VOTER, true).expect_err("no folder"), "has room");
+    check(device.copy_newest(&claim, VOTER, true).expect_err("no folder"), "has free space");
     fs::write(device.owner_path(claim.epoch), "{").expect("damaged");
     check(device.check(&claim).expect_err("damaged"), "owner-1.json");
     device.storage.set_cut(true).expect("cut");

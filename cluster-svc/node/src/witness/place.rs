@@ -74,7 +74,7 @@ impl DeviceSpec {
         let path: PathBuf = text.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
         if !path.components().all(|part| matches!(part, Component::Normal(_))) {
             return Err(format!(
-                "{} is no folder on the quorum device; set another one with the quorum, {DEFAULT_FOLDER} for example",
+                "{} is not a folder on the quorum device; set another one with the quorum, {DEFAULT_FOLDER} for example",
                 self.path
             ));
         }
@@ -120,7 +120,7 @@ mod tests {
             let error = folder("Physical Disk", parameters, path, shared.path()).expect_err(part);
             assert!(error.contains(part), "{error}");
         };
-        refuse(&[("DiskPath", Value::sz("q"))], "..\\x", "no folder on the quorum device");
+        refuse(&[("DiskPath", Value::sz("q"))], "..\\x", "not a folder on the quorum device");
         refuse(&[], "", "set DiskPath");
         refuse(&[("DiskPath", Value::sz("/no/such/disk"))], "", "/no/such/disk");
     }

@@ -386,7 +386,7 @@ fn metrics() {
             # HELP windows_mscluster_cluster_votes_needed Votes that keep quorum.
             # TYPE windows_mscluster_cluster_votes_needed gauge
             windows_mscluster_cluster_votes_needed{name="TEST"} 2
-            # HELP windows_mscluster_cluster_votes_present Votes in force that are there.
+            # HELP windows_mscluster_cluster_votes_present Votes in force that are present.
             # TYPE windows_mscluster_cluster_votes_present gauge
             windows_mscluster_cluster_votes_present{name="TEST"} 3
             # HELP windows_mscluster_cluster_witness_epoch Ownership epoch of the witness: counts the arbitrations won; 0 without a witness.

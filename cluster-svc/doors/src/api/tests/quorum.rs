@@ -177,7 +177,7 @@ fn quorum_is_set_and_refused() {
         ("PATCH", json!({ "MaxQuorumLogSize": 65536 }), Ok(("DiskOnly", disk.clone(), 65536))),
         ("PATCH", json!({ "MaxQuorumLogSize": 1024 }), Ok(("NodeAndDiskMajority", disk.clone(), 1024))),
         ("PATCH", json!({ "QuorumResource": "Share" }), Ok(("NodeAndFileShareMajority", share.clone(), 1024))),
-        ("PATCH", json!({ "QuorumType": "DiskOnly" }), Err((5025, "is no storage"))),
+        ("PATCH", json!({ "QuorumType": "DiskOnly" }), Err((5025, "is not a storage resource"))),
         ("PATCH", json!({ "MaxQuorumLogSize": 4_194_304 }), Err((5025, "Only a disk"))),
         (
             "PUT",

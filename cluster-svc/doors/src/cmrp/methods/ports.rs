@@ -76,7 +76,7 @@ impl Port {
     fn miss(&mut self) {
         if !self.has_missed {
             tracing::warn!(
-                "a client does not fetch its notifications: {MOST_WAITING} wait for it, and it misses what comes now"
+                "a client does not fetch its notifications: {MOST_WAITING} are queued, and further ones are dropped"
             );
         }
         self.has_missed = true;

@@ -80,7 +80,9 @@ impl Methods {
                 (Config { is_told: code == 0 }, needed, code)
             }),
             _ => {
-                tracing::warn!("{user} called method {method} of the service control manager, which is not there");
+                tracing::warn!(
+                    "{user} called method {method} of the service control manager, which is not implemented"
+                );
                 Err(fault::OP_RANGE)
             }
         }

@@ -96,7 +96,7 @@ pub(super) fn imports(bytes: &[u8]) -> Result<Vec<Import>, (u32, String)> {
     for section in file.section_table().iter() {
         let (from, size) = section.pe_file_range();
         if u64::from(from) + u64::from(size) > bytes.len() as u64 {
-            return Err((BAD_FORMAT, "cut short: a section lies behind its end. Copy it again".into()));
+            return Err((BAD_FORMAT, "cut short: a section extends past its end. Copy it again".into()));
         }
     }
     if u64::from(header.optional_header().size_of_headers()) > bytes.len() as u64 {
