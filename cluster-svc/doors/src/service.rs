@@ -146,7 +146,6 @@ pub enum CutWay {
     In,
     /// What goes to it.
     Out,
-    /// Both.
     Both,
 }
 
@@ -163,15 +162,12 @@ impl From<CutWay> for Link {
 /// The line that a service prints when it is ready.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadyLine {
-    /// The node's name.
     pub node: String,
-    /// Its id.
     pub id: u32,
     /// Where its REST API is, `http://127.0.0.1:PORT`.
     pub api: String,
     /// Where it listens for other nodes.
     pub peer: String,
-    /// The process.
     pub pid: u32,
 }
 

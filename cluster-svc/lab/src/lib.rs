@@ -181,8 +181,8 @@ impl RunningLab {
         Ok(RunningLab { bench, guard, listener: Mutex::new(Some(listener)), url })
     }
 
-    /// Starts the nodes and the front; returns when the nodes are members, or were given enough time. False when it was
-    /// called before. After an error, and also when it is broken off, [`RunningLab::abandon`] ends what was started.
+    /// Starts the nodes and the front; returns when the nodes are members, or after a time-out. False when it was
+    /// called before. After an error, or when it is aborted, [`RunningLab::abandon`] ends what was started.
     ///
     /// # Errors
     /// [`LabError`].

@@ -50,7 +50,7 @@ pub struct LabOptions {
     pub threshold: u32,
     /// ClusterGroupWaitDelay of a new cluster, in seconds: how long groups wait for their node after all were stopped.
     pub group_wait_s: u32,
-    /// Whose store is given up and filled anew from the others.
+    /// Which nodes have their store rebuilt from the others.
     pub rebuild: Rebuild,
     /// The name of a new cluster.
     pub cluster_name: String,
@@ -101,10 +101,9 @@ pub enum Rebuild {
 /// Why a lab cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
-    /// The number of nodes.
     #[error("{0} nodes are not possible; use 1 to {MOST_NODES}")]
     Nodes(u32),
-    /// The front's port.
+    /// The lab cannot listen on its port.
     #[error("the lab cannot listen: {0}; use another port, or port 0 for any")]
     Listen(io::Error),
     /// Another lab has the directory.
@@ -112,24 +111,17 @@ pub enum LabError {
         "a lab runs in {path} already: process {pid}, at {url}; use it, or end it first (Ctrl-C in its terminal, or `kill {pid}`)"
     )]
     Taken {
-        /// Which one.
         path: PathBuf,
         /// The process of that lab.
         pid: u32,
         /// Where it answers.
         url: String,
     },
-    /// The node that is to be rebuilt.
+    /// The node that is to be rebuilt does not exist.
     #[error("the lab has no node '{0}' that could be rebuilt; its nodes are {1}")]
     Unknown(String, String),
-    /// The directory.
     #[error("{path}: {error}; name another directory, or none for a temporary one")]
-    Directory {
-        /// Which one.
-        path: PathBuf,
-        /// What the system says.
-        error: io::Error,
-    },
+    Directory { path: PathBuf, error: io::Error },
     /// The folder is a copy of a lab that is still there.
     #[error(
         "{path} is a copy of the lab in {of}; nothing was started, and the original was not touched. To turn the \
@@ -140,32 +132,20 @@ pub enum LabError {
         path: PathBuf,
         /// The original.
         of: PathBuf,
-        /// The command.
+        /// The command that turns the copy into a separate cluster.
         remedy: String,
     },
     /// What is in the folder makes no cluster.
     #[error("the lab in {path} cannot be used: {reason}")]
-    Unusable {
-        /// The folder.
-        path: PathBuf,
-        /// Why.
-        reason: String,
-    },
+    Unusable { path: PathBuf, reason: String },
     /// A node did not start.
     #[error("node {node} did not start: {reason}")]
-    Node {
-        /// Which one.
-        node: String,
-        /// Why.
-        reason: String,
-    },
-    /// Not one node that is there.
+    Node { node: String, reason: String },
+    /// None of the existing nodes can start.
     #[error("no node of the lab can start: {0}")]
     Nobody(String),
-    /// The HTTP client.
     #[error("the lab cannot make requests: {0}")]
     Client(#[from] reqwest::Error),
-    /// Signals.
     #[error("the lab cannot install signal handlers: {0}")]
     Signals(io::Error),
 }

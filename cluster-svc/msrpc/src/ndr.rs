@@ -1,6 +1,6 @@
 //! NDR 2.0, little-endian, 32-bit. A method's parameters are a tuple of these types, and so are its results.
 
-/// What a client sent is no message of this method.
+/// A client sent data that cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Garbage(pub &'static str);

@@ -7,28 +7,27 @@ use md5::{Digest, Md5};
 /// The authentication level at which nobody else can read a call.
 pub const PRIVACY: u8 = 6;
 
-/// Somebody who may call.
+/// An account that clients can authenticate as.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Account {
     /// The name, in any case.
     pub name: String,
-    /// The password.
     pub password: String,
 }
 
-/// Why somebody is not let in.
+/// Why authentication failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Denied {
     /// The token is no NTLM, or damaged.
     #[error("the client does not offer NTLMv2 with extended session security")]
     Token,
-    /// Name or password.
+    /// The name or the password is wrong.
     #[error("the name or the password of '{0}' is wrong")]
     Password(String),
-    /// What both sides said was changed on the way.
+    /// The negotiation was tampered with.
     #[error("the negotiation of '{0}' was changed on the way")]
     Forged(String),
-    /// This door takes everybody and asks nobody.
+    /// This endpoint uses no authentication.
     #[error("the client tries to authenticate, but this endpoint uses no authentication")]
     NotAsked,
 }
@@ -59,14 +58,14 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// For these accounts. `challenge`: nobody can foresee it.
+    /// For these accounts. `challenge` must be unpredictable.
     #[must_use]
     pub fn new(accounts: Vec<Account>, challenge: [u8; 8]) -> Acceptor {
         let (messages, mechanisms) = (Vec::new(), Vec::new());
         Acceptor { accounts, challenge, messages, is_spnego: false, mechanisms, user: None, sealer: None }
     }
 
-    /// Who has shown who he is.
+    /// The authenticated user.
     #[must_use]
     pub fn user(&self) -> Option<&str> {
         self.user.as_deref()

@@ -39,11 +39,11 @@ const HAS_OBJECT: u8 = 0x80;
 const TRAILER_BYTES: usize = 8;
 const SIGNATURE_BYTES: usize = 16;
 
-/// Faults.
+/// Status codes of fault PDUs.
 pub mod fault {
     /// There is no such method.
     pub const OP_RANGE: u32 = 0x1C01_0002;
-    /// The parameters make no sense.
+    /// The parameters cannot be decoded.
     pub const BAD_STUB: u32 = 0x0000_06F7;
     /// The connection is not bound to that interface.
     pub const UNKNOWN_INTERFACE: u32 = 0x1C01_0003;
@@ -60,7 +60,7 @@ pub enum Broken {
     /// A PDU makes no sense.
     #[error("a PDU is malformed: {0}")]
     Garbage(#[from] Garbage),
-    /// Who calls is not let in.
+    /// Authentication failed.
     #[error(transparent)]
     Denied(#[from] Denied),
     /// Something was changed on the way.
@@ -108,7 +108,7 @@ pub struct Connection {
     stub: Vec<u8>,
 }
 
-/// How long the PDU is that begins so.
+/// The length of the PDU with this header.
 ///
 /// # Errors
 /// It is none.
@@ -149,7 +149,7 @@ impl Connection {
         self.group
     }
 
-    /// Who calls; `None` while nobody has shown who he is.
+    /// The authenticated user; `None` before authentication.
     #[must_use]
     pub fn user(&self) -> Option<&str> {
         self.acceptor.as_ref().and_then(Acceptor::user)

@@ -70,7 +70,7 @@ impl JoinToken {
         format!("{START}{}", BASE64.encode(postcard::to_stdvec(self).expect("plain values of ours have a length")))
     }
 
-    /// Reads it; `None` when it is none, or not whole.
+    /// Parses a token; `None` when it is invalid or truncated.
     #[must_use]
     pub fn read(text: &str) -> Option<JoinToken> {
         let bytes = BASE64.decode(text.trim().strip_prefix(START)?).ok()?;

@@ -25,7 +25,7 @@ pub const VALIDITY: Duration = Duration::from_secs(90 * 24 * 3600);
 /// So much earlier a certificate is good already: the clocks of machines differ.
 const CLOCKS_APART: Duration = Duration::from_secs(24 * 3600);
 
-/// Signs for a cluster.
+/// The certificate authority of a cluster.
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
     certificate: Certificate,
@@ -33,7 +33,7 @@ pub struct Authority {
 }
 
 impl Authority {
-    /// That of the cluster with this secret.
+    /// Derives the authority from the secret of the cluster.
     #[must_use]
     pub fn of(secret: &Secret) -> Authority {
         let key = key(secret);
@@ -50,7 +50,7 @@ impl Authority {
         Authority { issuer: Issuer::new(params, key), certificate, fingerprint }
     }
 
-    /// By which everybody knows it.
+    /// The fingerprint by which clients recognize the authority.
     #[must_use]
     pub fn fingerprint(&self) -> &str {
         &self.fingerprint

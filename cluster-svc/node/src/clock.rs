@@ -40,7 +40,7 @@ impl Clock {
         self.start.elapsed()
     }
 
-    /// When a timer for `at` has to ring; at once when `at` has passed.
+    /// The deadline of a timer for `at`; now when `at` has passed.
     #[must_use]
     pub fn instant(&self, at: Time) -> tokio::time::Instant {
         let ahead = Duration::from_millis(at.0.saturating_sub(self.start_ms));
@@ -53,7 +53,7 @@ impl Clock {
         Busy { last: thread_time() }
     }
 
-    /// When a timer has to ring that is to ring in so long; finer than engine time.
+    /// The deadline of a timer that expires after this duration; finer than engine time.
     #[must_use]
     pub fn in_so_long(&self, span: Duration) -> tokio::time::Instant {
         tokio::time::Instant::now() + span

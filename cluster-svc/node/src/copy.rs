@@ -36,7 +36,7 @@ pub struct Survey {
     pub copy_of: Option<PathBuf>,
 }
 
-/// What a cluster of its own was made of.
+/// The source from which a separate cluster was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Made {
     /// The node whose store was the newest.

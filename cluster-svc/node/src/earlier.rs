@@ -50,7 +50,7 @@ const WAKE_ROUNDS: u128 = 20;
 /// The longest content of the lock that is read, in bytes.
 const LOCK_BYTES: u64 = 40;
 
-/// Why a new life cannot begin.
+/// Why a new incarnation of the service cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum LifeError {
     /// Another service runs on the same directory.
@@ -63,22 +63,17 @@ pub enum LifeError {
         /// What its lock file says.
         process_id: String,
     },
-    /// Something of an earlier life cannot be ended.
+    /// Processes of a previous run cannot be ended.
     #[error("processes {holders} of a previous run still run and hold {lock}; end them, then start the node again")]
     LeftOver {
         /// The lock file.
         lock: PathBuf,
-        /// Their numbers, as far as they can be found.
+        /// Their process ids, as far as they can be found.
         holders: String,
     },
     /// The run directory cannot be used.
     #[error("{path}: {error}; check the permissions of the directory")]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// What the system says.
-        error: io::Error,
-    },
+    Io { path: PathBuf, error: io::Error },
 }
 
 /// The right to be the one service on a directory; given back when dropped, or when the process ends in any way.
@@ -96,8 +91,8 @@ pub(super) struct MonitorLock {
 }
 
 impl Life {
-    /// Begins a new life: refuses when another service runs, and ends everything that is left of an earlier life.
-    /// `of_lab`: it ends with the lab that has started it.
+    /// Starts a new incarnation: refuses when another service runs, and kills what is left of a previous run. `of_lab`:
+    /// it ends with the lab that started it.
     ///
     /// # Errors
     /// [`LifeError`].
@@ -120,8 +115,8 @@ impl Life {
         Ok(Life { run_dir: run_dir.to_owned(), service, next_monitor: 1 })
     }
 
-    /// Holds the right until the process ends, however soon this is dropped: who waits for it finds everything free that
-    /// the process had, its ports as well.
+    /// Holds the lock until the process ends, even if this is dropped earlier, so that the next holder finds everything
+    /// released, ports included.
     ///
     /// # Errors
     /// When the system gives no second handle.

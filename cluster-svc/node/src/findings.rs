@@ -24,12 +24,10 @@ pub enum FindingKind {
     Crash,
 }
 
-/// Which mistake; two with the same of these are one.
+/// Identifies a finding; equal ones are counted together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mistake {
-    /// The kind.
     pub kind: FindingKind,
-    /// The library.
     pub dll_name: String,
     /// The resource type, empty when it cannot be told.
     pub resource_type: String,
@@ -48,13 +46,11 @@ pub struct Mistake {
 /// One mistake, and how often it was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
-    /// Which.
     pub mistake: Mistake,
     /// What is wrong, and what to do.
     pub text: String,
     /// What was done about it: the word of `CallGuard`, empty for the other kinds.
     pub mode: String,
-    /// How often.
     pub count: u64,
     /// When first, by the clock of this node.
     pub first: Time,
@@ -83,7 +79,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// A monitor process tells. `total` is how often it has seen this mistake so far; `None`: once more.
+    /// Records a report of a monitor process. `total` is how often it has seen this mistake so far; `None`: once more.
     pub fn tell(&self, at: Time, process_id: u32, mistake: Mistake, text: String, mode: String, total: Option<u64>) {
         let mut kept = self.kept();
         let place = match kept.index.get(&mistake) {

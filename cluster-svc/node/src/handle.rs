@@ -50,12 +50,10 @@ fn ended_meanwhile() -> NotDone {
     NotDone::unknown("The Cluster service of this node has ended before the answer came.")
 }
 
-/// What never changes during the life of a service.
+/// What does not change during one incarnation of a service.
 #[derive(Clone, Debug)]
 pub struct NodeFacts {
-    /// Its node id.
     pub node: NodeId,
-    /// Its name.
     pub name: String,
     /// The directory that all nodes of the cluster see.
     pub shared_dir: PathBuf,
@@ -82,7 +80,7 @@ pub struct PeerFacts {
     pub connected: bool,
 }
 
-/// What passes on the way between this node and another one. Both false: the way is whole.
+/// The state of the link between this node and another one. Both false: the link is intact.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Link {
     /// What comes from that node is dropped.
@@ -136,8 +134,8 @@ impl NodeHandle {
         self.read(|engine, _| engine.snapshot()).await
     }
 
-    /// Waits until this node knows everything that was done before this call, at whichever node. False when that cannot be
-    /// proved, at the latest after [`cluster_engine::CLIENT_TIMEOUT`]: what it knows may be old.
+    /// Waits until this node has applied everything committed before this call, through any node. False when that
+    /// cannot be confirmed, at the latest after [`cluster_engine::CLIENT_TIMEOUT`]: its state may be stale.
     pub async fn catch_up(&self) -> bool {
         let (reader, may_read) = oneshot::channel();
         self.parts.inbox.send(Input::CatchUp(reader)).await.is_ok() && may_read.await.unwrap_or(false)
@@ -191,7 +189,7 @@ impl NodeHandle {
         answered.await.map_err(|_| Gone)
     }
 
-    /// A library may have been built anew: resources of which nothing runs move into the new version. Returns at once.
+    /// A library may have been rebuilt: resources that do not run switch to the new version. Returns at once.
     pub fn renew(&self, dll_name: String) {
         self.tell(Input::Renew(dll_name));
     }
@@ -245,7 +243,7 @@ impl NodeHandle {
         self.parts.secrets.clone()
     }
 
-    /// Takes the next secret of the cluster, as a member has sealed it. It is safe when this comes back.
+    /// Accepts the next secret of the cluster, sealed by a member. Durable when it returns.
     ///
     /// # Errors
     /// Who sealed it is no member, or the nodes have agreed on no such secret.
@@ -279,12 +277,13 @@ impl NodeHandle {
         self.parts.peers.expelled()
     }
 
-    /// Cuts the way to and from a node, or makes it whole again. For labs only.
+    /// Cuts or restores the link to a node, in both directions. For labs only.
     pub fn set_cut(&self, node: NodeId, cut: bool) {
         self.set_link(node, None, Link { incoming_cut: cut, outgoing_cut: cut });
     }
 
-    /// Cuts the way to or from a node, or makes it whole again. `at`: only what passes this node's own address there. For labs only.
+    /// Cuts or restores each direction of the link to a node. `at`: only traffic through that address of this node. For
+    /// labs only.
     pub fn set_link(&self, node: NodeId, at: Option<IpAddr>, link: Link) {
         self.parts.peers.set_link(node, at, link);
     }

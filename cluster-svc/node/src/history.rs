@@ -17,7 +17,7 @@ pub const LISTENER_LAG: usize = 512;
 /// How many updates a listener may fall behind before it misses some.
 const UPDATE_LAG: usize = 4096;
 
-/// The ring and the channel. Shared between the node's task, which tells, and clients, which read.
+/// Recent notices and their broadcast channel. The node's task writes, clients read.
 pub struct History {
     ring: Mutex<Ring>,
     listeners: broadcast::Sender<(u64, Arc<Notice>)>,
@@ -45,7 +45,8 @@ impl History {
         }
     }
 
-    /// Tells what the state remembers and this node has not told: it has just started, or was filled from another one.
+    /// Publishes the notices in the state that this node has not published: it has just started, or was filled from
+    /// another node.
     pub fn catch_up(&self, recent: &Recent) {
         let last = self.ring.lock().unwrap_or_else(PoisonError::into_inner).last;
         if recent.last() > last {
@@ -53,7 +54,7 @@ impl History {
         }
     }
 
-    /// Tells a notice, unless it is known. The oldest one is forgotten when there are too many.
+    /// Publishes a notice, unless it is known. The oldest one is dropped when there are too many.
     pub fn tell(&self, notice: impl Into<Arc<Notice>>) {
         let notice = notice.into();
         let mut ring = self.ring.lock().unwrap_or_else(PoisonError::into_inner);

@@ -33,13 +33,11 @@ const DRAWN_BITS: u32 = 33;
 #[serde(deny_unknown_fields)]
 pub struct Identity {
     format: u32,
-    /// The name of the node.
     pub name: String,
-    /// Its id.
     pub node: NodeId,
     /// The id of its store as a voter.
     pub voter: VoterId,
-    /// Which life of the service ran last ([`next_life`]). Changed before anything else happens in a new life.
+    /// The incarnation that ran last ([`next_life`]). Raised before anything else happens at a start.
     pub incarnation: u64,
     /// The id of the cluster, as text in its usual form.
     pub cluster: String,
@@ -53,10 +51,10 @@ pub struct Identity {
     pub former_secrets: Vec<Secret>,
     /// What election time-outs are drawn from; the same on all nodes.
     pub seed: u64,
-    /// The line of descent of its store (reference 07.6, force quorum).
+    /// The lineage of its store (reference 07.6, force quorum).
     #[serde(default)]
     pub lineage: Lineage,
-    /// This node forced quorum and so began the line of descent.
+    /// This node forced quorum and so began the lineage.
     #[serde(default)]
     pub forced: bool,
     /// The store that belongs to this identity is made, and not yet in its place (see [`super::exchange`]).
@@ -79,25 +77,15 @@ pub struct Identity {
     pub peers: BTreeMap<NodeId, String>,
 }
 
-/// Why there is no identity to go on with.
+/// Why the identity cannot be loaded or saved.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The file cannot be read or written.
     #[error("{path}: {error}; check the permissions of the folder and the space on the disk")]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// What the system says.
-        error: io::Error,
-    },
+    Io { path: PathBuf, error: io::Error },
     /// The file is there but says nothing sensible.
     #[error("{path} is damaged ({reason})")]
-    Damaged {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong.
-        reason: String,
-    },
+    Damaged { path: PathBuf, reason: String },
 }
 
 impl Identity {
@@ -201,8 +189,7 @@ impl Identity {
     }
 }
 
-/// The number of the life that comes after this one. It is greater, and nobody else gets it: an original and its copy count
-/// alike, and draw something else.
+/// The next incarnation number. It is greater and partly random, so that an original and its copy get different ones.
 #[must_use]
 pub fn next_life(last: u64) -> u64 {
     let drawn = uuid::Uuid::new_v4().as_u64_pair().1 & ((1 << DRAWN_BITS) - 1);

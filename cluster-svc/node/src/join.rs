@@ -35,7 +35,6 @@ pub const MAX_NAME_CHARS: usize = 15;
 /// Who asks to become a member.
 #[derive(Clone, Copy, Debug)]
 pub struct Applicant<'a> {
-    /// Its name.
     pub name: &'a str,
     /// Where it listens for other nodes.
     pub address: &'a str,
@@ -50,12 +49,7 @@ pub struct Applicant<'a> {
 pub enum JoinError {
     /// A sponsor said no, and will go on saying no.
     #[error("{sponsor} refused: {reason}")]
-    Refused {
-        /// Who.
-        sponsor: String,
-        /// Why.
-        reason: String,
-    },
+    Refused { sponsor: String, reason: String },
     /// Somebody listens at each of the addresses, and nobody there knows the secret.
     #[error(
         "nobody at {sponsors} knows the secret that this node was given; use the addresses and the secret of the \

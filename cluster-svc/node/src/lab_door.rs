@@ -16,11 +16,11 @@ use serde::{Deserialize, Serialize};
 
 use super::handle::{Link, NodeHandle};
 
-/// The path of the door.
+/// The path by which a node's links are cut and restored.
 pub const CUT_PATH: &str = "/api/v1/lab/cut";
 /// The path by which a node hears where the others listen: [`Addresses`].
 pub const ADDRESSES_PATH: &str = "/api/v1/lab/addresses";
-/// The path by which a node's way to shared storage is cut and mended.
+/// The path by which a node's access to shared storage is cut and restored.
 pub const STORAGE_PATH: &str = "/api/v1/lab/storage";
 /// The longest body that is read, in bytes.
 const MAX_BODY_BYTES: usize = 4096;
@@ -40,7 +40,7 @@ pub struct Cut {
     pub at: Option<IpAddr>,
 }
 
-/// Cuts the node's way to shared storage, or mends it.
+/// Cuts or restores the node's access to shared storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct StorageCut {
@@ -57,7 +57,7 @@ struct Faults {
     storage: StoragePath,
 }
 
-/// The routes of the door, to be merged into those of the node's API.
+/// The lab's routes, to be merged into those of the node's API.
 pub fn routes(handle: NodeHandle, storage: StoragePath) -> Router {
     Router::new()
         .route(CUT_PATH, post(cut))

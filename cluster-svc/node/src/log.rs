@@ -31,7 +31,6 @@ pub struct LogLine {
     pub at: Time,
     /// The process that speaks.
     pub process_id: u32,
-    /// How grave.
     pub level: Level,
     /// The part that speaks, without brackets.
     pub component: &'static str,
@@ -73,7 +72,7 @@ impl Limits {
     }
 }
 
-/// The way into the log. Copies write to the same file.
+/// A handle for writing to the cluster log. Clones write to the same file.
 #[derive(Clone)]
 pub struct LogWriter {
     limits: Arc<Limits>,
@@ -119,14 +118,14 @@ impl LogWriter {
         LogWriter { limits, lines: None, dropped, clock: Clock::start(), process_id: std::process::id() }
     }
 
-    /// Obeys what the cluster says of its logs from now on.
+    /// Applies the cluster's log settings from now on.
     pub fn limit(&self, config: &ClusterConfig) {
         self.limits.level.store(config.log_level.unwrap_or(u32::MAX), Ordering::Relaxed);
         self.limits.bytes.store(config.log_bytes.unwrap_or(MAX_LOG_BYTES), Ordering::Relaxed);
         self.limits.controls.store(config.log_controls, Ordering::Relaxed);
     }
 
-    /// A client sends a control code to this resource, or type.
+    /// Logs that a client sends a control code to this resource or type.
     pub fn control(&self, code: u32, to: &str) {
         if self.limits.controls.load(Ordering::Relaxed) {
             let name = cluster_api::codes::control::name(code).unwrap_or("a code of its own");
@@ -160,17 +159,17 @@ impl LogWriter {
         }
     }
 
-    /// The driver's own words: something happened.
+    /// Logs information from the driver.
     pub fn line(&self, component: &'static str, text: String) {
         self.tell(Level::Information, component, text);
     }
 
-    /// The driver's own words: something went wrong and was dealt with.
+    /// Logs a warning from the driver: something went wrong and was dealt with.
     pub fn warning(&self, component: &'static str, text: String) {
         self.tell(Level::Warning, component, text);
     }
 
-    /// The driver's own words: someone must act.
+    /// Logs an error from the driver: someone must act.
     pub fn error(&self, component: &'static str, text: String) {
         self.tell(Level::Error, component, text);
     }

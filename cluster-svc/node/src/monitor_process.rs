@@ -61,7 +61,7 @@ pub(super) struct MonitorSetting {
 /// News of a monitor.
 #[derive(Debug)]
 pub enum MonitorEvent {
-    /// It says something.
+    /// The monitor sent a message.
     Says(FromMonitor),
     /// It is gone, with everything it had started.
     Ended {

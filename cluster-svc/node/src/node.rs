@@ -66,7 +66,7 @@ pub enum Ending {
 /// What a node needs that has to join again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejoin {
-    /// The line of descent that has quorum now.
+    /// The lineage that has quorum now.
     pub lineage: Lineage,
     /// Where its nodes may listen, the most promising one first.
     pub sponsors: Vec<String>,

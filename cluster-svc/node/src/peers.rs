@@ -343,8 +343,8 @@ impl Peers {
             && outgoing.queued_bytes.load(Ordering::Acquire) < QUEUE_BYTES
     }
 
-    /// Tells what this node says of itself to everybody who has not heard it, and to one of the others again. With many nodes
-    /// it would be most of what they say, if all heard it each time.
+    /// Sends this node's gossip to every node that does not have it yet, and again to one of the others. Sending it to
+    /// all each time would dominate the traffic of a large cluster.
     pub fn tell(&mut self, gossip: Gossip) {
         if self.told != gossip {
             self.links.values().for_each(|outgoing| outgoing.has_told.store(false, Ordering::Release));

@@ -41,7 +41,7 @@ pub struct Home {
     store: Option<Mark>,
 }
 
-/// What a folder is.
+/// Whether a node's folder is the original or a copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Provenance {
     /// The one that the node wrote last.

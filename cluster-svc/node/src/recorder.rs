@@ -25,11 +25,10 @@ const FRAMES: Frames = Frames::up_to(64 << 20);
 pub struct RecordHead {
     /// [`RECORD_VERSION`].
     pub version: u32,
-    /// The node's id.
     pub node: NodeId,
     /// The id of its store as a voter.
     pub voter: VoterId,
-    /// Which life of its service.
+    /// The incarnation of its service.
     pub incarnation: u64,
     /// Where other nodes reach it.
     pub address: String,
@@ -41,11 +40,11 @@ pub struct RecordHead {
     pub seed: u64,
     /// When the engine was made.
     pub at: Time,
-    /// The line of descent of its store.
+    /// The lineage of its store.
     pub lineage: Lineage,
-    /// Force quorum began that line, on this node.
+    /// Force quorum began that lineage, on this node.
     pub forced: bool,
-    /// This life was started with prevent quorum.
+    /// This incarnation was started with prevent quorum.
     pub prevent_quorum: bool,
     /// What its store held then.
     pub stored: Stored,
@@ -54,9 +53,7 @@ pub struct RecordHead {
 /// One step of the engine.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RecordStep {
-    /// When.
     pub at: Time,
-    /// What happened.
     pub event: Event,
     /// How many effects came of it.
     pub effects: u32,

@@ -75,7 +75,7 @@ impl Secret {
         self.seal(purpose).verify_slice(made).is_ok()
     }
 
-    /// By which those who know the secret know it again. It tells nothing to others.
+    /// A fingerprint that identifies the secret without revealing it.
     #[must_use]
     pub fn mark(&self) -> String {
         self.made_of("mark")[..16].iter().map(|byte| format!("{byte:02x}")).collect()
@@ -152,7 +152,7 @@ impl Talk {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Ends(pub(super) SocketAddr, pub(super) SocketAddr);
 
-/// Why a call came to nothing.
+/// Why a connection to another node failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
     /// The listener does not know the secret.

@@ -32,10 +32,10 @@ pub const PRESENT: &str = "Present";
 /// So many former secrets are kept; what was encrypted before is lost then.
 pub const MAX_FORMER: usize = 500;
 
-/// What a node knows.
+/// The cluster secrets that a node holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Secrets {
-    /// The one that it shows.
+    /// The one that it authenticates with.
     pub present: Secret,
     /// One that it was given, and that the nodes have not begun to use as far as this one knows.
     pub next: Option<Secret>,
@@ -66,7 +66,7 @@ impl Secrets {
         vault::encrypt(&envelope(&self.present), next.text().as_bytes())
     }
 
-    /// Reads what another member has sealed. `None`: whoever did is none, or it was changed.
+    /// Decrypts what another member has sealed. `None`: it is not from a member, or was tampered with.
     #[must_use]
     pub fn open(&self, sealed: &[u8]) -> Option<Secret> {
         let text = self.all().find_map(|secret| vault::decrypt(&envelope(secret), sealed))?;
@@ -91,13 +91,13 @@ pub(super) fn is_agreed(agreed: &Hive, next: &Secret) -> bool {
     agreed.sz(KEY, NEXT) == Some(next.mark())
 }
 
-/// Step 1.
+/// Step 1 of a rotation: announces the mark of the next secret.
 #[must_use]
 pub fn announce(next: &Secret) -> Batch {
     Batch::at("").create_key(KEY).set_value(NEXT, Value::sz(&next.mark()))
 }
 
-/// Step 3. Refused when another one was announced meanwhile.
+/// Step 3 of a rotation: makes the announced secret the current one. Refused when another one was announced meanwhile.
 #[must_use]
 pub fn establish(next: &Secret) -> Batch {
     let mark = Value::sz(&next.mark());

@@ -53,7 +53,6 @@ pub(super) const STORE: &str = "store";
 pub struct Folders {
     /// The directory itself, with the identity file.
     pub directory: PathBuf,
-    /// The store.
     pub store: PathBuf,
     /// Process files, locks, process groups of applications.
     pub run: PathBuf,
@@ -115,28 +114,15 @@ impl Folders {
 /// Why a node cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The store.
     #[error(transparent)]
     Store(#[from] StoreFailure),
-    /// The identity file.
     #[error(transparent)]
     Identity(#[from] IdentityError),
     /// The store is whole but makes no sense to the engine.
     #[error("the store in {folder} cannot be used: {error}")]
-    Engine {
-        /// The folder.
-        folder: PathBuf,
-        /// What the engine says.
-        error: ReplicaError,
-    },
-    /// The recording.
+    Engine { folder: PathBuf, error: ReplicaError },
     #[error("the recording {path} cannot be started: {error}; name a file that does not exist yet")]
-    Record {
-        /// The file.
-        path: PathBuf,
-        /// What the system says.
-        error: io::Error,
-    },
+    Record { path: PathBuf, error: io::Error },
     /// Anything else that the system refused.
     #[error("the node cannot be started: {0}")]
     Io(#[from] io::Error),
@@ -229,7 +215,6 @@ pub fn settle(folders: &Folders, mut identity: Identity, stored: &Stored) -> Res
 
 /// What a node is started with.
 pub struct NodeSetting {
-    /// Its folders.
     pub folders: Folders,
     /// Who it is, with the present addresses and a new incarnation.
     pub identity: Identity,
@@ -237,7 +222,6 @@ pub struct NodeSetting {
     pub shared_dir: PathBuf,
     /// The right to run on its directory.
     pub life: Life,
-    /// The clock.
     pub clock: Clock,
     /// The cluster log.
     pub log: LogWriter,
@@ -397,7 +381,7 @@ pub fn start(setting: NodeSetting) -> Result<(NodeHandle, impl Future<Output = R
     Ok((handle, node.run(inputs, witness_news)))
 }
 
-/// How far this program reaches.
+/// The highest functional level that this program supports.
 #[must_use]
 pub fn functional_level() -> FunctionalLevel {
     let given = std::env::var(LEVEL_VARIABLE).ok().and_then(|level| level.parse().ok());

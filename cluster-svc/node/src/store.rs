@@ -34,13 +34,11 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 /// Why a store cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreFailure {
-    /// The store itself.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// A record that is no record of ours.
     #[error("the store in {folder} is damaged: {reason}")]
     Damaged {
-        /// The folder.
         folder: PathBuf,
         /// What was found.
         reason: String,
@@ -51,7 +49,6 @@ pub enum StoreFailure {
          the version of Wolfden that wrote the store, or a newer one"
     )]
     Newer {
-        /// The folder.
         folder: PathBuf,
         /// The level of the store, as far as it can be told.
         found: String,
@@ -61,7 +58,6 @@ pub enum StoreFailure {
     /// It belongs to somebody else, or was emptied.
     #[error("the store in {folder} {found}, but this node's store is {expected}")]
     NotOurs {
-        /// The folder.
         folder: PathBuf,
         /// Whose it is.
         found: String,
@@ -171,7 +167,6 @@ enum Job {
 /// The running store: takes batches, tells how far it is.
 pub struct Store {
     jobs: Option<Sender<Job>>,
-    /// How far it is.
     pub progress: watch::Receiver<StoreProgress>,
     asked: u64,
     thread: Option<std::thread::JoinHandle<()>>,

@@ -20,12 +20,10 @@ use super::secret::Secret;
 /// The name of the file.
 pub const FILE_NAME: &str = "cluster.token";
 
-/// A token and where it stands.
+/// A token and the file that holds it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token {
-    /// The token itself.
     pub text: String,
-    /// The file.
     pub file: PathBuf,
 }
 
@@ -83,7 +81,7 @@ impl Token {
         Ok(token)
     }
 
-    /// For a cluster that keeps it.
+    /// A token source that never changes.
     #[must_use]
     pub fn forever(self) -> Tokens {
         watch::channel(self).1

@@ -40,13 +40,12 @@ pub enum First {
     Hello(Hello),
     /// Somebody wants to become a member.
     Join {
-        /// Its name.
         name: String,
         /// Where it listens for other nodes.
         address: String,
         /// It is a node of the cluster already, and comes back with an empty store.
         returns: bool,
-        /// How far its program reaches.
+        /// The highest functional level that its program supports.
         level: FunctionalLevel,
     },
 }
@@ -58,7 +57,7 @@ pub struct Hello {
     pub cluster: Guid,
     /// Who calls.
     pub from: NodeId,
-    /// Which life of its service.
+    /// The incarnation of its service.
     pub incarnation: u64,
     /// Where it listens itself.
     pub address: String,
@@ -66,7 +65,7 @@ pub struct Hello {
     pub to: NodeId,
     /// The id of its store as a voter.
     pub voter: VoterId,
-    /// The line of descent of its store.
+    /// The lineage of its store.
     pub lineage: Lineage,
 }
 
@@ -75,7 +74,7 @@ pub struct Hello {
 pub enum FirstAnswer {
     /// Go on.
     Welcome {
-        /// Which life of the listener's service answers.
+        /// The incarnation of the listener's service.
         incarnation: u64,
     },
     /// The connection ends here.
@@ -87,7 +86,7 @@ pub enum FirstAnswer {
     },
     /// You are a member.
     Joined(Membership),
-    /// You were one and are none any more; asking again does not help. In words, with what to do.
+    /// The caller is no longer a member; retrying does not help. The text says what to do.
     Expelled(String),
 }
 
@@ -102,7 +101,7 @@ pub struct Membership {
     pub voter: VoterId,
     /// What election time-outs are drawn from; the same on all nodes.
     pub seed: u64,
-    /// The line of descent of the cluster.
+    /// The lineage of the cluster.
     pub lineage: Lineage,
     /// Where the members listen.
     pub peers: BTreeMap<NodeId, String>,

@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use super::Api;
 use super::refused::Refused;
 
-/// Says what an answer went by: `current`, `local` or `stale`.
+/// The header that reports how fresh the state behind an answer is: `current`, `local` or `stale`.
 pub const STATE: HeaderName = HeaderName::from_static("x-wolfden-state");
 
 /// The parameter of every read.

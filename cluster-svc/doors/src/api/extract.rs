@@ -52,7 +52,8 @@ impl Waiting {
     }
 }
 
-/// Refuses an address with a part that is `.` or `..`, however it is written: whoever passes it on sends another one.
+/// Refuses a URL with a segment that is `.` or `..`, however it is encoded: forwarding would normalize it to another
+/// URL.
 pub fn check_address(uri: &Uri) -> Result<(), Refusal> {
     let is_dots = |part: &str| matches!(part.replace("%2e", ".").replace("%2E", ".").as_str(), "." | "..");
     if !uri.path().split('/').any(is_dots) {

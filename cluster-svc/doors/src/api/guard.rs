@@ -44,7 +44,7 @@ pub const READERS_KEY: &str = "ReadOnlyTokens";
 /// Says whether a cluster knows the read-only token with this mark ([`mark`]).
 pub type Readers = Arc<dyn Fn(String) -> Later<'static, bool> + Send + Sync>;
 
-/// Lets requests in, or not.
+/// Authenticates requests.
 #[derive(Clone)]
 pub struct Guard(Arc<Inner>);
 
@@ -60,7 +60,7 @@ struct Inner {
     life: String,
 }
 
-/// Who was let in. Handlers find it among the extensions of a request.
+/// The authenticated client. Handlers find it among the extensions of a request.
 #[derive(Clone)]
 pub enum Visitor {
     /// The owner of the cluster.
@@ -71,8 +71,8 @@ pub enum Visitor {
     Reader(Reader),
 }
 
-/// How long somebody may stay whom the token of the cluster has let in. On the network that is until the cluster gets another token, because
-/// a machine that was evicted may have come in before; on this machine for as long as they like.
+/// How long a client that has authenticated with the cluster token may stay connected. On the network: until the token
+/// is rotated, because it may be an evicted machine. On this machine: without limit.
 #[derive(Clone)]
 pub struct Entry(Option<Tokens>);
 
@@ -89,7 +89,7 @@ pub fn mark(token: &str) -> String {
     access::seal(token, "read-only")
 }
 
-/// Those whose marks stand in the registry of the cluster behind a door.
+/// The read-only tokens whose marks are in the cluster registry of a backend.
 pub fn readers(backend: Arc<dyn Backend>) -> Readers {
     Arc::new(move |mark| {
         let backend = Arc::clone(&backend);
@@ -245,7 +245,7 @@ async fn check(State(guard): State<Guard>, mut request: Request, next: Next) -> 
 }
 
 impl Visitor {
-    /// Refuses who may only read.
+    /// Refuses clients with read-only access.
     ///
     /// # Errors
     /// 5 with what to do.
@@ -261,7 +261,7 @@ impl Visitor {
         Err(Refusal::new(code::ERROR_ACCESS_DENIED, text))
     }
 
-    /// May they still be here? Asked by what serves a connection for long.
+    /// Whether the credentials are still valid. Long-lived connections check this.
     pub async fn is_welcome(&self) -> bool {
         match self {
             Visitor::Owner(entry) | Visitor::Page(entry) => entry.is_good(),

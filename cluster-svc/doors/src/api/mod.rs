@@ -85,7 +85,7 @@ pub fn router(node: NodeHandle, guard: &Guard) -> Router {
     router_for(Arc::new(node), guard)
 }
 
-/// The API of whatever is behind a door.
+/// The API of any backend.
 pub fn router_for(backend: Arc<dyn Backend>, guard: &Guard) -> Router {
     let forwarder = Forwarder::new(guard.tokens());
     let api = Api { backend, forwarder, shelf: Shelf::default(), proof: Proof::default() };

@@ -16,8 +16,8 @@ use super::backend::Gone;
 /// The answer of a handler that can refuse.
 pub type Answered<T> = Result<T, Refused>;
 
-/// What is not done, on its way to the client. `status` overrides what the code says, for the cases that HTTP tells apart and
-/// Win32 does not.
+/// An error response. `status` overrides the status derived from the code, for cases that HTTP distinguishes and Win32
+/// does not.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Refused {
     /// Code, sentence and facts.
@@ -86,9 +86,8 @@ impl Refused {
     }
 }
 
-/// The HTTP status of a refusal's Win32 code: 404 what is not there, 400 what cannot be meant, 403 what may not be, 503 when
-/// this node cannot do it now but another one or a later moment may, else 409: the present state does not allow it. 504 is
-/// no refusal: nobody knows what became of the request.
+/// The HTTP status for a refusal's Win32 code: 404 not found, 400 invalid, 403 not permitted, 503 when another node or
+/// a retry may succeed, else 409: the current state does not allow it. 504 is not a refusal: the outcome is unknown.
 #[must_use]
 pub fn status_of(win32_code: u32) -> StatusCode {
     match win32_code {
@@ -122,7 +121,7 @@ pub fn code_name(win32_code: u32) -> String {
 }
 
 impl RefusalView {
-    /// The outside form of a refusal.
+    /// A refusal as clients see it.
     #[must_use]
     pub fn of(refusal: &Refusal) -> RefusalView {
         RefusalView {

@@ -77,23 +77,16 @@ pub struct Served {
 /// Why foreign clients cannot be served.
 #[derive(Debug, thiserror::Error)]
 pub enum CmrpError {
-    /// The address.
     #[error("clients of the cluster protocol cannot be served at {address}: {reason}")]
-    Listen {
-        /// Which one.
-        address: SocketAddrV4,
-        /// Why.
-        reason: io::Error,
-    },
-    /// The file of users.
+    Listen { address: SocketAddrV4, reason: io::Error },
+    /// The file of users cannot be used.
     #[error("{file}: {reason}", file = file.display())]
     Users {
-        /// Which one.
         file: PathBuf,
         /// What is wrong, and what helps.
         reason: String,
     },
-    /// Everybody, from everywhere.
+    /// Access without authentication was requested on an address that is not loopback.
     #[error(
         "--cmrp-open admits anyone who can reach {0}; use an address in 127.0.0.0/8, or name users with --cmrp-users"
     )]

@@ -23,7 +23,7 @@ use cluster_node::secret::Secret;
 use cluster_node::vault::Vault;
 use resmon::protocol::LibraryVersion;
 
-/// A future that a door hands out.
+/// A future that a backend returns.
 pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The cluster as a node sees it at one moment. It can be read at length, on any thread.
@@ -42,7 +42,8 @@ pub type Numbered = (u64, Arc<Notice>);
 pub trait Backend: Send + Sync + 'static {
     /// The cluster as it looks now. [`Gone`] when the node has stopped.
     fn look(&self) -> Later<'_, Result<Look, Gone>>;
-    /// Waits until a look has everything that was done before this call, at whichever node. False when that cannot be proved.
+    /// Waits until a look includes everything committed before this call, through any node. False when that cannot be
+    /// confirmed.
     fn catch_up(&self) -> Later<'_, bool>;
     /// Has the nodes agree on a command and waits until this node has applied it.
     fn submit(&self, command: Command) -> Later<'_, Result<Answer, NotDone>>;
@@ -72,7 +73,7 @@ pub trait Backend: Send + Sync + 'static {
     fn libraries(&self) -> Later<'_, Result<BTreeMap<Guid, LibraryVersion>, Gone>> {
         Box::pin(async { Ok(BTreeMap::new()) })
     }
-    /// Has the library of this name loaded anew on this node, where nothing of it runs. Returns at once.
+    /// Reloads the library of this name for resources that do not run on this node. Returns at once.
     fn renew(&self, _dll_name: String) {}
     /// What encrypts and decrypts for resource libraries.
     fn vault(&self) -> &Vault;
@@ -80,11 +81,11 @@ pub trait Backend: Send + Sync + 'static {
     fn seal_secret(&self, _next: &Secret) -> Vec<u8> {
         Vec::new()
     }
-    /// Takes the next secret of the cluster from a member. It is safe when this comes back.
+    /// Accepts the next secret of the cluster from a member. Durable when it returns.
     fn take_next_secret(&self, _sealed: Vec<u8>) -> Later<'_, Result<(), Refusal>> {
         Box::pin(async { Ok(()) })
     }
-    /// What is fixed.
+    /// What does not change while the service runs.
     fn facts(&self) -> Facts;
     /// The directory that all nodes see.
     fn shared_dir(&self) -> PathBuf;

@@ -45,7 +45,7 @@ const ADDRESS_PATIENCE: Duration = Duration::from_secs(3);
 /// How long between two looks.
 const ADDRESS_RETRY: Duration = Duration::from_millis(50);
 
-/// Answers for one node.
+/// Answers cluster API requests for one node.
 #[derive(Clone)]
 pub struct Requests {
     backend: Arc<dyn Backend>,
@@ -53,7 +53,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// For the node behind this door.
+    /// For the node behind this backend.
     pub fn new(backend: Arc<dyn Backend>) -> Requests {
         Requests { newsroom: Newsroom::new(Arc::clone(&backend)), backend }
     }
@@ -63,7 +63,7 @@ impl Requests {
         &*self.backend
     }
 
-    /// The answer to anything.
+    /// Answers a request of any kind.
     pub async fn answer(&self, ask: Ask) -> Told {
         let backend = self.backend();
         if !ask.only_reads() && !backend.catch_up().await {

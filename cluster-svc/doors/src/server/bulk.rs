@@ -116,7 +116,7 @@ fn busy() -> Refusal {
 /// An answer, with the number of the state that it was made from. It is there for as long as somebody takes it.
 type Shelved = (u64, Weak<Held>);
 
-/// Answers that somebody takes at this moment, for others who ask for the same.
+/// Responses that are being downloaded, shared with clients that ask for the same.
 #[derive(Clone, Default)]
 pub struct Shelf {
     /// By what they are about.

@@ -24,7 +24,7 @@ use super::trouble::Trouble;
 
 /// The certificate of the cluster's authority, in the directory of a node.
 const AUTHORITY_FILE: &str = "authority.pem";
-/// How long the join token is good that a new cluster is shown with.
+/// How long the join token that is printed for a new cluster is valid.
 pub const JOIN_SPAN: Duration = Duration::from_secs(24 * 3600);
 
 /// The address at which a cluster itself is found.

@@ -29,94 +29,51 @@ pub struct TypeName {
 
 /// What the node's task is told.
 pub enum Input {
-    /// A question.
+    /// A query of the engine.
     Read(Question),
     /// A change that a client of this node wants.
-    Submit {
-        /// What.
-        command: Command,
-        /// Where the answer goes.
-        answer: oneshot::Sender<Result<Answer, NotDone>>,
-    },
+    Submit { command: Command, answer: oneshot::Sender<Result<Answer, NotDone>> },
     /// Somebody wants to read what is true now: `true` when the state has everything that was done before this question.
     CatchUp(oneshot::Sender<bool>),
-    /// The state was written down for the engine.
+    /// A snapshot of the state was encoded for the engine.
     Imaged {
-        /// The index up to which.
+        /// The last log index that it includes.
         index: u64,
-        /// The bytes.
         data: Vec<u8>,
     },
     /// ResourceControl.
-    Control {
-        /// Of which resource.
-        resource: Guid,
-        /// The control code.
-        code: u32,
-        /// Its input.
-        input: Vec<u8>,
-        /// Where the answer goes.
-        answer: oneshot::Sender<ControlAnswer>,
-    },
+    Control { resource: Guid, code: u32, input: Vec<u8>, answer: oneshot::Sender<ControlAnswer> },
     /// ResourceTypeControl.
-    TypeControl {
-        /// Of which type.
-        of: TypeName,
-        /// The control code.
-        code: u32,
-        /// Its input.
-        input: Vec<u8>,
-        /// Where the answer goes.
-        answer: oneshot::Sender<ControlAnswer>,
-    },
+    TypeControl { of: TypeName, code: u32, input: Vec<u8>, answer: oneshot::Sender<ControlAnswer> },
     /// Which versions of their libraries resources are open in.
     Libraries(oneshot::Sender<BTreeMap<Guid, LibraryVersion>>),
-    /// Load the library of this name anew where nothing of it runs.
+    /// Reload the library of this name for resources that do not run.
     Renew(String),
     /// A member gives this node the next secret of the cluster.
     NextSecret {
-        /// It.
         next: Secret,
-        /// Where the answer goes, when the secret is safe.
+        /// Answered when the secret is durable.
         answer: oneshot::Sender<Result<(), Refusal>>,
     },
     /// A node said hello.
     Greeted {
-        /// Which one.
         from: NodeId,
         /// Where it listens.
         address: String,
     },
     /// The engine of another node says something.
-    Peer {
-        /// Which one.
-        from: NodeId,
-        /// What.
-        message: PeerMessage,
-    },
+    Peer { from: NodeId, message: PeerMessage },
     /// The driver of another node tells about its processes.
-    Gossip {
-        /// Which one.
-        from: NodeId,
-        /// What.
-        gossip: Gossip,
-    },
+    Gossip { from: NodeId, gossip: Gossip },
     /// Somebody who must know says where a node listens: the lab.
-    Address {
-        /// Which one.
-        node: NodeId,
-        /// Where.
-        address: String,
-    },
+    Address { node: NodeId, address: String },
     /// Everything that Wine ran for this node is gone.
     WineEnded,
     /// News of a monitor.
     Monitor {
-        /// Which one.
         monitor: Host,
         /// Which process of that key.
         life: u64,
-        /// What.
         event: MonitorEvent,
     },
     /// Stop in an orderly way.

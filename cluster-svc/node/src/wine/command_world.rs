@@ -31,7 +31,7 @@ const END_LIMIT: Duration = Duration::from_secs(10);
 /// How often it is looked whether it has.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The world; it ends when this is dropped.
+/// A Wine session for one command; it ends when this is dropped.
 #[derive(Debug)]
 pub struct CommandWorld {
     executable: PathBuf,
@@ -43,8 +43,8 @@ pub struct CommandWorld {
 }
 
 impl CommandWorld {
-    /// Looks at the DLL and, when it can be hosted, wakes a world for it. Takes a second or two, much longer when Wine has never
-    /// run for this user.
+    /// Checks the DLL and, when it can be hosted, starts a Wine session for it. Takes a second or two, much longer when
+    /// Wine has never run for this user.
     ///
     /// # Errors
     /// Why the DLL cannot be hosted here, in words.
