@@ -78,7 +78,7 @@ pub fn run(options: LabOptions) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            eprintln!("lab: the system gives no event loop: {error}");
+            eprintln!("lab: the event loop cannot be created: {error}");
             return ExitCode::FAILURE;
         }
     };
@@ -181,8 +181,8 @@ impl RunningLab {
         Ok(RunningLab { bench, guard, listener: Mutex::new(Some(listener)), url })
     }
 
-    /// Starts the nodes and the front; returns when the nodes are members, or were given enough time. False when it was
-    /// called before. After an error, and also when it is broken off, [`RunningLab::abandon`] ends what was started.
+    /// Starts the nodes and the front; returns when the nodes are members, or after a time-out. False when it was
+    /// called before. After an error, or when it is aborted, [`RunningLab::abandon`] ends what was started.
     ///
     /// # Errors
     /// [`LabError`].
@@ -197,7 +197,7 @@ impl RunningLab {
         tokio::spawn(async move {
             // It serves until the process ends: nobody tells it to.
             if let Err(error) = server::serve(listener, routes, watch::channel(false).1).await {
-                tracing::error!("the front of the lab has ended: {error}");
+                tracing::error!("the API of the lab has stopped: {error}");
             }
         });
         if tokio::time::timeout(SETTLE_LIMIT, rounds::until_up(bench)).await.is_err() {

@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use super::Api;
 use super::refused::Refused;
 
-/// Says what an answer went by: `current`, `local` or `stale`.
+/// The header that reports how fresh the state behind an answer is: `current`, `local` or `stale`.
 pub const STATE: HeaderName = HeaderName::from_static("x-wolfden-state");
 
 /// The parameter of every read.
@@ -102,8 +102,9 @@ impl Api {
 }
 
 fn no_quorum() -> Refusal {
-    let text = "This node has no contact with a majority of the cluster, so it can neither change anything nor say what is true \
-                now. Nothing was changed. Ask another node, start the other nodes, or repair the network.";
+    let text = "This node has no contact with a majority of the cluster, so it can neither change anything nor \
+                report the current state. Nothing was changed. Ask another node, start the other nodes, or repair the \
+                network.";
     Refusal::new(code::ERROR_CLUSTER_NO_QUORUM, text)
 }
 

@@ -52,7 +52,8 @@ impl Waiting {
     }
 }
 
-/// Refuses an address with a part that is `.` or `..`, however it is written: whoever passes it on sends another one.
+/// Refuses a URL with a segment that is `.` or `..`, however it is encoded: forwarding would normalize it to another
+/// URL.
 pub fn check_address(uri: &Uri) -> Result<(), Refusal> {
     let is_dots = |part: &str| matches!(part.replace("%2e", ".").replace("%2E", ".").as_str(), "." | "..");
     if !uri.path().split('/').any(is_dots) {
@@ -110,7 +111,7 @@ pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Refusal> {
 
 fn unfit(error: serde_json::Error) -> Refusal {
     let (code, what) = match error.classify() {
-        Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not say what this request takes"),
+        Category::Data => (code::ERROR_INVALID_PARAMETER, "The body does not match the schema of this request"),
         Category::Syntax | Category::Eof | Category::Io => (code::ERROR_INVALID_DATA, "The body is not JSON"),
     };
     Refusal::new(code, format!("{what}: {error}. See /api/v1/openapi.json."))

@@ -109,14 +109,14 @@ async fn take(from: &Arc<Semaphore>, count: u32) -> Result<OwnedSemaphorePermit,
 }
 
 fn busy() -> Refusal {
-    let text = "Too much heavy work is being done at this moment, or too many big answers are being taken. Ask again when some is done.";
+    let text = "Too many expensive requests or large downloads are in progress. Try again in a moment.";
     Refusal::new(RPC_S_SERVER_TOO_BUSY, text)
 }
 
 /// An answer, with the number of the state that it was made from. It is there for as long as somebody takes it.
 type Shelved = (u64, Weak<Held>);
 
-/// Answers that somebody takes at this moment, for others who ask for the same.
+/// Responses that are being downloaded, shared with clients that ask for the same.
 #[derive(Clone, Default)]
 pub struct Shelf {
     /// By what they are about.

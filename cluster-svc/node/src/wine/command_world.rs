@@ -31,7 +31,7 @@ const END_LIMIT: Duration = Duration::from_secs(10);
 /// How often it is looked whether it has.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The world; it ends when this is dropped.
+/// A Wine session for one command; it ends when this is dropped.
 #[derive(Debug)]
 pub struct CommandWorld {
     executable: PathBuf,
@@ -43,13 +43,14 @@ pub struct CommandWorld {
 }
 
 impl CommandWorld {
-    /// Looks at the DLL and, when it can be hosted, wakes a world for it. Takes a second or two, much longer when Wine has never
-    /// run for this user.
+    /// Checks the DLL and, when it can be hosted, starts a Wine session for it. Takes a second or two, much longer when
+    /// Wine has never run for this user.
     ///
     /// # Errors
     /// Why the DLL cannot be hosted here, in words.
     pub fn wake(dll_name: &str) -> Result<CommandWorld, String> {
-        let executable = own_executable().map_err(|error| format!("the own executable cannot be found: {error}"))?;
+        let executable =
+            own_executable().map_err(|error| format!("the executable of this process cannot be found: {error}"))?;
         let cache = prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
         let (folder, lock) = own_folder(&cache.join("commands"))?;
         let prefix = folder.join(prefix::FOLDER);
@@ -108,7 +109,7 @@ fn wait(program: &mut Child) {
 
 /// A folder of this command's own, and its lock. Folders of commands that are gone are removed.
 fn own_folder(all: &Path) -> Result<(PathBuf, File), String> {
-    let failed = |error: std::io::Error| format!("{}: {error}; check the rights on the directory", all.display());
+    let failed = |error: std::io::Error| format!("{}: {error}; check the permissions of the directory", all.display());
     let open = |path: PathBuf| OpenOptions::new().write(true).create(true).truncate(false).open(path).map_err(failed);
     // The folder may lie where everybody can make one of this name.
     private::folder(all).map_err(failed)?;
