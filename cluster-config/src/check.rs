@@ -56,7 +56,7 @@ impl Document {
                 checker.add(
                     Kind::AffinityRule,
                     &rule.name,
-                    format!("'{}' is no type; take one of {known}", rule.rule_type),
+                    format!("'{}' is not a rule type; use one of {known}", rule.rule_type),
                 );
             }
         }
@@ -106,7 +106,7 @@ impl Checker {
         for (name, setting) in properties {
             let mut wrong = |why: String| self.problems.push(Problem { what: what.to_owned(), why });
             if !seen.insert(fold(name)) {
-                wrong(format!("'{name}' stands there twice"));
+                wrong(format!("'{name}' is listed twice"));
             }
             let known = match property::check(kind, name, None) {
                 Ok(known) => known,

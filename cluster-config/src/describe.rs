@@ -194,7 +194,7 @@ impl Reader<'_> {
     fn resource(&mut self, key: &Key<'_>, apart: &BTreeMap<Guid, Expression>) -> Option<Resource> {
         let (name, type_name) = (text(key, "Name"), text(key, "Type"));
         let (Some(name), Some(type_name)) = (name, type_name) else {
-            self.findings.add(Mark::LeftOut, format!("key '{}'", key.path()), "it says no name or no type");
+            self.findings.add(Mark::LeftOut, format!("key '{}'", key.path()), "its name or type is missing");
             return None;
         };
         let checkpoints = subkeys(self.hive, &format!("Checkpoints\\{}", key.name()));
@@ -264,7 +264,7 @@ impl Reader<'_> {
         for below in key.subkeys() {
             let path = if path.is_empty() { below.name().to_owned() } else { format!("{path}\\{}", below.name()) };
             if path.matches('\\').count() >= MOST_LEVELS {
-                self.findings.add(Mark::LeftOut, format!("key '{}'", below.path()), "it lies too deep");
+                self.findings.add(Mark::LeftOut, format!("key '{}'", below.path()), "it is nested too deeply");
                 continue;
             }
             self.keys_below(&below, &path, all);
@@ -320,7 +320,7 @@ impl Reader<'_> {
             self.findings.add(
                 Mark::LeftOut,
                 format!("values of {kind}"),
-                format!("{}: nothing is known of them", listed(&names)),
+                format!("{}: their meaning is unknown", listed(&names)),
             );
         }
     }

@@ -47,7 +47,7 @@ pub fn cluster_of(document: &Document) -> Result<ClusterState, Vec<Problem>> {
     }
     if !plan.commands.is_empty() {
         let together = Command::Together { commands: plan.commands };
-        trial.apply(together).map_err(|refusal| vec![problem("all of it together", &refusal)])?;
+        trial.apply(together).map_err(|refusal| vec![problem("the configuration as a whole", &refusal)])?;
     }
     trial.settle();
     if let Some(quorum) = &plan.quorum {

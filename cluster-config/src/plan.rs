@@ -119,7 +119,7 @@ pub fn difference(state: &ClusterState, document: &Document, exact: bool) -> Vec
 pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     let mut problems = document.problems();
     if exact && document.groups.is_empty() {
-        let why = "it has no groups; an export always has some, so the file may be cut".to_owned();
+        let why = "it has no groups; an export always has some, so the file may be truncated".to_owned();
         problems.push(Problem { what: "the document".to_owned(), why });
     }
     if !problems.is_empty() {
@@ -152,7 +152,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     if !plan.commands.is_empty() && plan.problems.is_empty() {
         let together = Command::Together { commands: plan.commands.clone() };
         if let Err(refusal) = Trial::new(state.clone()).apply(together) {
-            plan.problems.push(Problem { what: "all of it together".to_owned(), why: refusal.message });
+            plan.problems.push(Problem { what: "the configuration as a whole".to_owned(), why: refusal.message });
         }
     }
     plan
@@ -200,7 +200,7 @@ impl Planner<'_> {
             if let Some(known) = known.filter(|known| !same(&known.config.type_name, &resource.type_name)) {
                 self.plan
                     .later
-                    .push(format!("resource '{}' is made anew as a '{}'", resource.name, resource.type_name));
+                    .push(format!("resource '{}' is created again as a '{}'", resource.name, resource.type_name));
                 self.replaced.insert(known.id);
             }
         }

@@ -153,7 +153,7 @@ impl<'de> Deserialize<'de> for Setting {
             }
 
             fn visit_i64<E: de::Error>(self, number: i64) -> Result<Setting, E> {
-                let number = u64::try_from(number).map_err(|_| E::custom("a number of a property is not negative"))?;
+                let number = u64::try_from(number).map_err(|_| E::custom("a property cannot be a negative number"))?;
                 Ok(Setting::Number(number))
             }
 

@@ -119,7 +119,7 @@ fn a_document_without_groups_is_not_the_whole_truth() {
     let state = cluster(SHOP);
     for text in ["", "[cluster]\nname = 'SHOP'"] {
         let plan = plan(&state, &read(text), true);
-        assert!(plan.commands.is_empty() && plan.to_string().contains("the file may be cut"), "{plan}");
+        assert!(plan.commands.is_empty() && plan.to_string().contains("the file may be truncated"), "{plan}");
         assert_eq!(cluster_config::plan(&state, &read(text), false), Plan::default());
     }
 }
@@ -147,7 +147,7 @@ fn a_few_lines_change_a_few_things() {
         ~ resource 'Web Site'
             depends on: ([Web IP] or [Web IP 2]) -> ([Web IP 2])
             Port: not set -> 80
-        left out: node 'n9': it is not here, and comes only by a node that has it
+        left out: node 'n9': it is not in this cluster, and only a node that has it can add it
     "#]]
     .assert_eq(&told(&state, text, false));
     assert_eq!(difference(&state, &read("[[groups]]\nname = 'Web'"), false), []);
@@ -199,7 +199,7 @@ fn what_cannot_be_is_told_and_nothing_is_done() {
         resource 'Web IP': it is a 'IP Address' here; delete it first to have a 'Physical Disk'
         group 'Database': 'Database' cannot depend on itself.
         group set 'Back': The dependency would close a circle: 'Back' would depend on itself through others.
-        affinity rule 'x': 'Together' is no type; take one of SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode
+        affinity rule 'x': 'Together' is not a rule type; use one of SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode
     "#]].assert_eq(&all);
 }
 
@@ -253,7 +253,7 @@ fn a_text_that_is_no_document_is_refused_with_the_place() {
           |
         2 | x = -1
           |     ^^
-        a number of a property is not negative
+        a property cannot be a negative number
         ---
         TOML parse error at line 2, column 5
           |

@@ -132,7 +132,7 @@ fn names_of_keys_and_values_are_renamed_and_binary_values_go() {
     assert_eq!(keys, [("Peers\\NODE2", vec![&"NODE1".to_owned()])]);
     let told = imported.findings.to_string();
     assert!(
-        told.contains("resource 'a': Cache: names of hosts") && told.contains("key 'Peers\\NODE2': Blob"),
+        told.contains("resource 'a': Cache: binary values") && told.contains("key 'Peers\\NODE2': Blob"),
         "{told}"
     );
 }
@@ -188,12 +188,12 @@ fn what_is_no_export_is_refused_with_what_would_be_one() {
         x.reg: this is neither a registry export, nor a cluster log, nor JSON of a cmdlet. On a node of the cluster, 'reg export HKLM\Cluster cluster.reg' writes the whole configuration
         x.reg: this is neither a registry export, nor a cluster log, nor JSON of a cmdlet. On a node of the cluster, 'reg export HKLM\Cluster cluster.reg' writes the whole configuration
         x.reg: this is the format of Windows 98; export again with: reg export HKLM\Cluster cluster.reg
-        x.reg: it has no key of a cluster; on a node of the cluster write: reg export HKLM\Cluster cluster.reg
-        x.reg: it has no key of a cluster; on a node of the cluster write: reg export HKLM\Cluster cluster.reg
-        x.reg: no object of a cluster is in it; write for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
+        x.reg: it has no key of a cluster; on a node of the cluster run: reg export HKLM\Cluster cluster.reg
+        x.reg: it has no key of a cluster; on a node of the cluster run: reg export HKLM\Cluster cluster.reg
+        x.reg: it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
         x.reg: EOF while parsing an object at line 1 column 11; write it again with: | ConvertTo-Json -Depth 4
         x.reg: this is neither a registry export, nor a cluster log, nor JSON of a cmdlet. On a node of the cluster, 'reg export HKLM\Cluster cluster.reg' writes the whole configuration
-        x.reg: no object of a cluster is in it; write for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
+        x.reg: it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4
     "#]].assert_eq(&all);
 }
 

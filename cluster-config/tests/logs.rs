@@ -65,10 +65,10 @@ fn a_log_tells_what_there_is_and_what_happened() {
         EmbeddedFailureAction = 0
     "##]].assert_eq(&imported.document.write(Format::Toml));
     expect![[r#"
-        LeftOut   lines of the log's tables: they have another number of values than their table has columns: 3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a03,Far
+        LeftOut   lines of the log's tables: their values do not match the columns of their table: 3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a03,Far
         Guessed   what 'Farm Name' depends on: ([Farm IP]), as resources of its type usually do
-        Simulated resource type 'IP Address': its resource is played where a cluster does not have this type
-        Simulated resource type 'Network Name': its resource is played where a cluster does not have this type
+        Simulated resource type 'IP Address': its resource is simulated where a cluster does not have this type
+        Simulated resource type 'Network Name': its resource is simulated where a cluster does not have this type
     "#]].assert_eq(&imported.findings.to_string());
     expect![[r#"
         {"at":1614859200000,"node":"farm1","kind":"resource","name":"Farm IP","from":"Online","to":"ProcessingFailure","text":"INFO  [RCM] TransitionToState(Farm IP) Online-->ProcessingFailure."}
@@ -200,8 +200,8 @@ fn answers_of_cmdlets_complete_each_other() {
     "##]].assert_eq(&imported.document.write(Format::Toml));
     expect![[r#"
         Secret    resource 'Farm Name': ResourceData: not kept
-        Simulated resource type 'IP Address': its resource is played where a cluster does not have this type
-        Simulated resource type 'Network Name': its resource is played where a cluster does not have this type
+        Simulated resource type 'IP Address': its resource is simulated where a cluster does not have this type
+        Simulated resource type 'Network Name': its resource is simulated where a cluster does not have this type
     "#]]
     .assert_eq(&imported.findings.to_string());
     cluster_of(&imported.document).expect("a cluster");

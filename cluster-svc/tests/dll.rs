@@ -298,5 +298,5 @@ fn a_library_is_looked_at() {
     assert!(said.contains("Type      : Misbehave\n") && said.contains("NULL for Terminate"), "{said}");
 
     let output = cluster(&["dll", "inspect", root().join("README.md").to_str().expect("plain")]);
-    assert!(text(&output).contains("no library at all"), "{}", text(&output));
+    assert!(text(&output).contains("not a library"), "{}", text(&output));
 }

@@ -54,7 +54,7 @@ impl Names {
         let is_known = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, ' ' | '-' | '_');
         if display.is_empty() || display.len() > NAME_CHARS || !display.chars().all(is_known) {
             return Err(format!(
-                "{display:?} cannot name a project: take 1 to {NAME_CHARS} letters, digits, blanks, hyphens and underscores"
+                "{display:?} cannot name a project: use 1 to {NAME_CHARS} letters, digits, blanks, hyphens and underscores"
             ));
         }
         if !display.starts_with(|sign: char| sign.is_ascii_alphabetic()) {
@@ -63,7 +63,7 @@ impl Names {
         let words: Vec<String> = split(display);
         let package = words.join("-");
         if RESERVED.contains(&package.as_str()) {
-            return Err(format!("{display:?} means something else already: choose another name"));
+            return Err(format!("{display:?} is a reserved name: choose another name"));
         }
         let ident = words.iter().map(|word| capital(word)).collect();
         Ok(Names { display: display.to_owned(), file: words.join("_"), package, ident })

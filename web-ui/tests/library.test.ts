@@ -58,6 +58,6 @@ describe('a lab that looks at a library', () => {
     answering('{"error":{"message":"one library at a time"}}', 409);
     expect((await told())[1]).toBe('one library at a time');
     answering(event('progress', 'x'));
-    expect((await told())[1]).toMatch(/has ended/);
+    expect((await told())[1]).toMatch(/lab stopped/);
   });
 });

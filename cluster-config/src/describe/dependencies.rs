@@ -67,14 +67,14 @@ pub(super) fn apart(hive: &Hive, names: &Names, findings: &mut Findings) -> Apar
     }
     all.retain(|_, expression| *expression != Expression::default());
     if !all.is_empty() {
-        let why = "they are read from the key 'Dependencies', whose layout is not documented; look at them";
+        let why = "they are read from the key 'Dependencies', whose layout is not documented; check them";
         findings.add(Mark::Guessed, format!("the dependencies of {} resources", all.len()), why);
     }
     all
 }
 
 fn by_id(id: &str) -> Result<Guid, Refusal> {
-    id.parse().map_err(|()| Refusal::new(code::ERROR_INVALID_DATA, format!("'{id}' is no id")))
+    id.parse().map_err(|()| Refusal::new(code::ERROR_INVALID_DATA, format!("'{id}' is not an id")))
 }
 
 /// Each of them is needed.

@@ -28,7 +28,7 @@ pub(super) fn read(text: &str, gathered: &mut Gathered) -> Result<(), String> {
     }
     if count == 0 {
         return Err(
-            "no object of a cluster is in it; write for example: Get-ClusterGroup | ConvertTo-Json -Depth 4".to_owned()
+            "it contains no cluster object; run, for example: Get-ClusterGroup | ConvertTo-Json -Depth 4".to_owned()
         );
     }
     Ok(())
@@ -134,7 +134,7 @@ fn properties(object: &Object, kind: Kind, key: &str, owner: &str, gathered: &mu
             None => gathered.findings.add(
                 Mark::LeftOut,
                 format!("{name} of '{owner}'"),
-                format!("{json} is no {}", known.kind),
+                format!("{json} is not a valid {}", known.kind),
             ),
         }
     }

@@ -51,7 +51,7 @@ pub(super) fn read(text: &str, gathered: &mut Gathered) {
         }
     }
     if !wrong.is_empty() {
-        let why = format!("they have another number of values than their table has columns: {}", listed(&wrong));
+        let why = format!("their values do not match the columns of their table: {}", listed(&wrong));
         gathered.findings.add(Mark::LeftOut, "lines of the log's tables", why);
     }
 }

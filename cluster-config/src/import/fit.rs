@@ -110,7 +110,7 @@ fn types(document: &mut Document, findings: &mut Findings) {
     let known = std::mem::take(&mut document.resource_types);
     let unused = known.iter().filter(|one| !used.contains_key(&fold(&one.name))).count();
     if unused > 0 {
-        findings.add(Mark::LeftOut, format!("{unused} resource types"), "no resource has them");
+        findings.add(Mark::LeftOut, format!("{unused} resource types"), "no resource uses them");
     }
     for (name, count) in used.into_values() {
         let here = find(known.iter(), &name, |one| &one.name);
@@ -118,7 +118,7 @@ fn types(document: &mut Document, findings: &mut Findings) {
         let mut new = here.cloned().unwrap_or_else(|| ResourceType { name: name.clone(), ..ResourceType::default() });
         let there = library.map(|library| format!("the real library is {library}"));
         let of_it = if count == 1 { "its resource is".to_owned() } else { format!("its {count} resources are") };
-        let mut why = format!("{of_it} played where a cluster does not have this type");
+        let mut why = format!("{of_it} simulated where a cluster does not have this type");
         let mut about = "Simulated".to_owned();
         if let Some(there) = there {
             about.push_str(&format!("; {there}"));
@@ -140,7 +140,7 @@ fn circles(group: &mut Group, findings: &mut Findings) {
         let Some(text) = group.resources[at].depends_on.clone() else { continue };
         let Ok(mut fit) = expression(group, &text) else {
             group.resources[at].depends_on = None;
-            findings.add(Mark::LeftOut, format!("what '{}' depends on", names[at]), format!("'{text}' makes no sense"));
+            findings.add(Mark::LeftOut, format!("what '{}' depends on", names[at]), format!("'{text}' is not a valid expression"));
             continue;
         };
         for provider in fit.clone().providers() {
@@ -148,7 +148,7 @@ fn circles(group: &mut Group, findings: &mut Findings) {
             let alone = Expression::default().with(provider);
             let why = match name(provider) {
                 None => "that is in another group",
-                Some(_) if dependency::check_shape(Guid(number), &alone, &all).is_err() => "that closes a circle",
+                Some(_) if dependency::check_shape(Guid(number), &alone, &all).is_err() => "that would be a circular dependency",
                 Some(_) => continue,
             };
             let shown = name(provider).unwrap_or_else(|| "another resource".to_owned());
@@ -192,7 +192,7 @@ fn groups_that_wait(document: &mut Document, findings: &mut Findings) {
         list.retain(|provider| {
             let closes = reaches(&edges, &fold(provider), &dependent);
             if closes {
-                findings.add(Mark::LeftOut, format!("that '{name}' waits for '{provider}'"), "that closes a circle");
+                findings.add(Mark::LeftOut, format!("that '{name}' waits for '{provider}'"), "that would be a circular dependency");
             } else {
                 edges.entry(dependent.clone()).or_default().insert(fold(provider));
             }

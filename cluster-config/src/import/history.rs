@@ -112,7 +112,7 @@ pub(super) fn read(text: &str, gathered: &mut Gathered) -> Result<(), String> {
         }
     }
     if reader.is_local && reader.offset_minutes == 0 {
-        let why = "the log has local times and does not say how far they are from UTC; they are taken as they stand";
+        let why = "the log has local times and no UTC offset; they are used unchanged";
         gathered.findings.add(Mark::Guessed, "the times of what happened", why);
     }
     gathered.history.extend(events);

@@ -30,7 +30,7 @@ pub(super) fn read(text: &str, gathered: &mut Gathered) -> Result<(), String> {
     }
     let sections = sections(start);
     let root = root(&sections).ok_or_else(|| {
-        "it has no key of a cluster; on a node of the cluster write: reg export HKLM\\Cluster cluster.reg".to_owned()
+        "it has no key of a cluster; on a node of the cluster run: reg export HKLM\\Cluster cluster.reg".to_owned()
     })?;
     if !same(root, ROOT) {
         let why = "its keys are taken for those of a cluster, because they have groups or resources";

@@ -52,7 +52,7 @@ pub(super) fn hosts(imported: &mut Imported) {
     for row in std::mem::take(&mut imported.findings.rows) {
         findings.add(row.mark, rename(&row.what), rename(&row.why));
     }
-    findings.add(Mark::Renamed, format!("{count} names of hosts"), "they have other names here, wherever they stood");
+    findings.add(Mark::Renamed, format!("{count} names of hosts"), "they were replaced wherever they occurred");
     imported.findings = findings;
 }
 
@@ -66,7 +66,7 @@ fn private_names(document: &mut Document, rename: &impl Fn(&str) -> String, find
         *settings = kept;
         if !dropped.is_empty() {
             let names = listed(&dropped.into_keys().collect::<Vec<_>>());
-            findings.add(Mark::LeftOut, what, format!("{names}: names of hosts may stand in what is binary"));
+            findings.add(Mark::LeftOut, what, format!("{names}: binary values may contain host names"));
         }
     };
     clean("the cluster".to_owned(), &mut document.cluster.parameters);

@@ -75,8 +75,8 @@ impl Imported {
         for row in self.findings.rows.iter_mut().filter(|row| row.mark == Mark::Simulated) {
             let is_mixed =
                 row.what.strip_prefix("resource type '").is_some_and(|name| has(name.trim_end_matches('\'')));
-            let which = if is_mixed { "those of its resources that cannot be had here" } else { "its resources" };
-            row.why = format!("{which} are played; the type is called '...{PLAYED}' here");
+            let which = if is_mixed { "those of its resources that cannot run here" } else { "its resources" };
+            row.why = format!("{which} are simulated; the type is called '...{PLAYED}' here");
         }
         self.document = Document {
             cluster: Cluster::default(),

@@ -42,7 +42,7 @@ impl Planner<'_> {
                 let what = called(kind, &one.name);
                 match find(&self.trial.state, kind, &one.name) {
                     Some(object) => self.change(&object, &what, &one.properties, &one.parameters, Vec::new()),
-                    None => self.leave(&what, "it is not here, and comes only by a node that has it"),
+                    None => self.leave(&what, "it is not in this cluster, and only a node that has it can add it"),
                 }
             }
         }

@@ -183,7 +183,7 @@ impl Planner<'_> {
     }
 
     fn import(&mut self, text: Batch) {
-        const WHAT: &str = "what is to be made";
+        const WHAT: &str = "the objects to create";
         let imported = match self.trial.state.try_import(&text, false) {
             Ok(imported) => imported,
             Err(refusal) => {

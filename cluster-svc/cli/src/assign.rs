@@ -18,7 +18,7 @@ struct Assignment<'a> {
 
 fn parse(word: &str) -> Result<Assignment<'_>, Trouble> {
     let (name, text) = word.split_once('=').ok_or_else(|| {
-        Trouble::Argument(format!("'{word}' is no assignment. Write NAME=VALUE; NAME= alone resets it."))
+        Trouble::Argument(format!("'{word}' is not an assignment. Write NAME=VALUE; NAME= alone resets it."))
     })?;
     let typed = name.rsplit_once(':').and_then(|(name, kind)| Some((name, ValueType::parse(kind).ok()?)));
     let (name, kind) = typed.map_or((name, None), |(name, kind)| (name, Some(kind)));

@@ -136,7 +136,7 @@ impl Client {
         let full = if address.contains("://") { address.to_owned() } else { format!("http://{address}") };
         let bad = |why: String| {
             Trouble::Argument(format!(
-                "'{address}' is no address of a cluster: {why}. Write it like http://127.0.0.1:7820."
+                "'{address}' is not a cluster address: {why}. Write it like http://127.0.0.1:7820."
             ))
         };
         let base = Url::parse(&full).map_err(|e| bad(e.to_string()))?;
@@ -147,12 +147,12 @@ impl Client {
         let http = match tls::authority_of(&token) {
             Some(authority) => http.use_preconfigured_tls(tls::client(authority)),
             None if base.scheme() == "https" => {
-                let text = "the token is not one of a cluster on a network; set CLUSTER_TOKEN to what `cluster token` prints on a node of it";
+                let text = "the token does not belong to a cluster on a network; set CLUSTER_TOKEN to what `cluster token` prints on a node of it";
                 return Err(Trouble::Denied(text.into()));
             }
             None => http,
         };
-        let http = http.build().map_err(|e| Trouble::Argument(format!("no HTTP client can be made: {e}")))?;
+        let http = http.build().map_err(|e| Trouble::Argument(format!("cannot create an HTTP client: {e}")))?;
         Ok(Client { base, token, consistent, http })
     }
 
@@ -168,7 +168,7 @@ impl Client {
         let doubt = ask.doubt();
         let response = self.send(ask, Some(patience)).await?;
         if response.headers().get(current::STATE).is_some_and(|state| state == "stale") {
-            eprintln!("cluster: no node can prove that this is true now; it may be old");
+            eprintln!("cluster: no node can confirm that this is current; it may be stale");
         }
         response.text().await.map_err(|e| doubt.broken_off(self.no_answer(&e)))
     }
@@ -207,13 +207,13 @@ impl Client {
         // They would be taken out of the address, and it would mean something else.
         if let Some(name) = ask.segments.iter().find(|name| matches!(name.as_str(), "." | ".." | "")) {
             let text =
-                format!("'{name}' cannot stand in an address; name the object by its id (it is listed with --json)");
+                format!("'{name}' cannot be used in a URL; name the object by its id (it is listed with --json)");
             return Err(Trouble::Argument(text));
         }
         let mut url = self.base.clone();
         url.set_path(PREFIX);
         url.path_segments_mut()
-            .map_err(|()| Trouble::Argument(format!("'{}' is no address of a cluster", self.base)))?
+            .map_err(|()| Trouble::Argument(format!("'{}' is not a cluster address", self.base)))?
             .extend(&ask.segments);
         if !ask.query.is_empty() {
             url.query_pairs_mut().extend_pairs(&ask.query);

@@ -86,7 +86,7 @@ fn the_logs_of_all_nodes_become_files() {
     let told = told_on(&fake, &[&["log", "/gen", &format!("/copy:{}", copy.display())]]);
     let text = std::fs::read_to_string(copy.join("n1_cluster.log")).expect("the log of n1");
     assert!(text.ends_with("[CS] here\n") && told.contains("n1_cluster.log"), "{told}");
-    assert!(told.contains("its log cannot be asked for") && !copy.join("n2_cluster.log").exists(), "{told}");
+    assert!(told.contains("its log cannot be fetched") && !copy.join("n2_cluster.log").exists(), "{told}");
     let told = told_on(&fake, &[&["log", "--destination", &copy.display().to_string(), "--span", "5"]]);
     assert_eq!(std::fs::read_to_string(copy.join("n1_cluster.log")).expect("the log of n1"), "", "it is older: {told}");
 }

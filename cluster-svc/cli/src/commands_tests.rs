@@ -308,7 +308,7 @@ fn quorum_is_shown_explained_and_set() {
             n2    goes on when it wins the witness 1          1      Disk 1
             n3    stops (event 1177)
 
-            Then there is no cluster that anything more could fail in.
+            The cluster has stopped by then, so further failures change nothing.
             $ cluster quorum explain --what-if n1+Disk 1,n2
             3 votes are in force: n1, n2 and the disk witness.
             Without a vote now: n3 (given up, so that the number of votes is odd).
@@ -321,7 +321,7 @@ fn quorum_is_shown_explained_and_set() {
             -----       ----------------   ---------- ------ -------------------
             n1 + Disk 1 stops (event 1177)
 
-            Then there is no cluster that anything more could fail in.
+            The cluster has stopped by then, so further failures change nothing.
             $ cluster quorum explain --what-if n1,n2 --json
             {
               "Explanation": [
@@ -450,7 +450,7 @@ fn quorum_is_shown_explained_and_set() {
             If n3 fails next, the cluster goes on; then 1 vote is in force and 1 needed.
             If n1 or n2 fails next, the cluster stops.
             No vote may be lost at this moment.
-            The witness has not been taken over yet; `cluster quorum show` tells when it votes.
+            The witness has not been taken over yet; `cluster quorum show` shows whether it votes.
             $ cluster quorum set -NodeMajority
             Cluster QuorumResource QuorumType
             ------- -------------- ----------
@@ -502,9 +502,9 @@ fn what_cannot_be_the_quorum_is_refused() {
             $ cluster quorum set --path MSCS
             [87] NodeMajority has no witness: leave QuorumResource and Path out, or take another QuorumType. (code 87 ERROR_INVALID_PARAMETER)
             $ cluster quorum explain --what-if n1,n9
-            [2] --what-if: 'n9' is no voter. There are: n1, n2, n3. Write them like n1,n2 or n1+n2.
+            [2] --what-if: 'n9' is not a voter. Voters: n1, n2, n3. Write them like n1,n2 or n1+n2.
             $ cluster quorum explain --what-if n1,witness
-            [2] --what-if: 'witness' is no voter. There are: n1, n2, n3. Write them like n1,n2 or n1+n2.
+            [2] --what-if: 'witness' is not a voter. Voters: n1, n2, n3. Write them like n1,n2 or n1+n2.
             $ cluster node start n1 -FQ
             [2] This node is not the front of a lab. Faults can be made at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster node start n1 --clear-quarantine
@@ -550,7 +550,7 @@ fn refusals_say_what_to_do_and_give_the_code() {
             $ cluster lab show
             [2] This node is not the front of a lab. Faults can be made at the address that `cluster demo` or `cluster up` printed. (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster resource control Web IP many
-            [2] 'many' is no control code: invalid digit found in string.
+            [2] 'many' is not a control code: invalid digit found in string.
         "#]],
     );
 }

@@ -63,7 +63,7 @@ async fn carry_out(session: &Session, document: &Document, is_trial: bool, exact
     let mut view: ConfigurationView = session.read(&first)?;
     session.print(&first, || Ok(report(&view)))?;
     if is_trial && !view.problems.is_empty() {
-        return Err(Trouble::Argument("some of it cannot be; nothing would be changed".to_owned()));
+        return Err(Trouble::Argument("part of the document cannot be applied; nothing would be changed".to_owned()));
     }
     if is_trial || !waits(&view) {
         return Ok(());
@@ -132,7 +132,7 @@ fn report(view: &ConfigurationView) -> String {
             all => text.push_str(&format!("{sign} {object}\n    {}\n", all.join("\n    "))),
         }
     }
-    let listed = [("Later", &view.later), ("Left out", &view.left_out), ("Cannot be", &view.problems)];
+    let listed = [("Later", &view.later), ("Left out", &view.left_out), ("Cannot be applied", &view.problems)];
     for (word, rows) in listed {
         rows.iter().for_each(|row| text.push_str(&format!("{word}: {row}\n")));
     }
@@ -141,7 +141,7 @@ fn report(view: &ConfigurationView) -> String {
         (true, _) if view.left_out.is_empty() => return text + "The cluster is as the document says.\n",
         (true, _) => "Apart from what is left out, the cluster is as the document says.\n",
         (false, false) => "Nothing was changed.\n",
-        (false, true) if waits(view) => "It was accepted, and goes on.\n",
+        (false, true) if waits(view) => "It was accepted, and is still in progress.\n",
         (false, true) => done(view),
     };
     format!("{text}\n{end}")
@@ -161,7 +161,7 @@ pub(super) fn import_to_file(given: &Import, is_json: bool, out: &mut dyn Write)
         text.push_str(&format!("{} events were written to {}.\n", imported.history.len(), path.display()));
     }
     if let Some(path) = &given.html {
-        let nothing = || Trouble::Argument("no file tells what happened; add the cluster log".to_owned());
+        let nothing = || Trouble::Argument("none of the files contains events; add the cluster log".to_owned());
         let past = import::past(&imported).ok_or_else(nothing)?;
         let name = imported.document.cluster.name.as_deref().unwrap_or("this cluster");
         let title = format!("What happened on {name}");
@@ -237,9 +237,9 @@ fn document(path: &Path) -> Result<Document, Trouble> {
     let trouble = |why: String| Trouble::File { path: path.to_owned(), why };
     let bytes = bytes(path)?;
     if import::is_foreign(&bytes) {
-        return Err(trouble("this comes from a real cluster; take `cluster import`".to_owned()));
+        return Err(trouble("this comes from a real cluster; use `cluster import`".to_owned()));
     }
-    let text = String::from_utf8(bytes).map_err(|_| trouble("this is no UTF-8 text".to_owned()))?;
+    let text = String::from_utf8(bytes).map_err(|_| trouble("this is not UTF-8 text".to_owned()))?;
     Document::read(&text).map_err(|error| trouble(error.to_string()))
 }
 

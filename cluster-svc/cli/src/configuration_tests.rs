@@ -84,15 +84,15 @@ fn what_cannot_be_applied_changes_nothing() {
           | ^^^^
         unknown field `prio`, expected one of `name`, `type`, `preferred_owners`, `depends_on`, `properties`, `parameters`, `resources`
         $ cluster apply ./wrong.toml --dry-run
-        Cannot be: group 'Web': 'Priority' = 9000 is out of range; it goes from 0 to 3000.
+        Cannot be applied: group 'Web': 'Priority' = 9000 is out of range; it goes from 0 to 3000.
 
         Nothing was changed.
-        [2] some of it cannot be; nothing would be changed
+        [2] part of the document cannot be applied; nothing would be changed
         $ cluster apply ./wrong.toml
         [87] This request changed nothing, because some of it cannot be:
         group 'Web': 'Priority' = 9000 is out of range; it goes from 0 to 3000. (code 87 ERROR_INVALID_PARAMETER)
         $ cluster apply ./there.reg
-        [1] ./there.reg: this comes from a real cluster; take `cluster import`
+        [1] ./there.reg: this comes from a real cluster; use `cluster import`
         $ cluster group list
         Name              OwnerNode State
         ----              --------- -----
@@ -113,20 +113,20 @@ fn the_roles_of_a_real_cluster_come_into_a_running_one() {
         Outcome   Object                                        Detail
         -------   ------                                        ------
         Renamed   resource 'File Server (\\RTLFS)'              it is 'File Server (//RTLFS)' here
-        Guessed   the dependencies of 7 resources               they are read from the key 'Dependencies', whose layout is not documented; look at them
-        LeftOut   values of Cluster                             LastBootTime: nothing is known of them
+        Guessed   the dependencies of 7 resources               they are read from the key 'Dependencies', whose layout is not documented; check them
+        LeftOut   values of Cluster                             LastBootTime: their meaning is unknown
         Secret    the cluster                                   Security Descriptor: not kept
         Secret    resource 'Cluster Name'                       ResourceData: not kept
         Secret    resource 'RTLFS'                              ResourceData: not kept
         Secret    resource 'SQL Network Name (RTLSQL)'          ResourceData: not kept
-        LeftOut   7 resource types                              no resource has them
-        Simulated resource type 'File Server'                   its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'IP Address'                    its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'Network Name'                  its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'Physical Disk'                 its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'SQL Server'                    its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'Virtual Machine'               its resources are played; the type is called '... (simulated)' here
-        Simulated resource type 'Virtual Machine Configuration' its resources are played; the type is called '... (simulated)' here
+        LeftOut   7 resource types                              no resource uses them
+        Simulated resource type 'File Server'                   its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'IP Address'                    its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'Network Name'                  its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'Physical Disk'                 its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'SQL Server'                    its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'Virtual Machine'               its resources are simulated; the type is called '... (simulated)' here
+        Simulated resource type 'Virtual Machine Configuration' its resources are simulated; the type is called '... (simulated)' here
         Guessed   node 'RTL-SQL01'                              'n1' stands for it
         Guessed   node 'RTL-SQL02'                              'n2' stands for it
         Guessed   node 'RTL-SQL03'                              'n3' stands for it
@@ -244,13 +244,13 @@ fn the_end_is_told_when_everything_has_come_to_rest() {
         - resource 'New'
         Later: resource 'New' is deleted when it is offline
 
-        It was accepted, and goes on.
+        It was accepted, and is still in progress.
         Done.
         $ cluster apply ./before.toml --exact
         The cluster is as the document says.
         $ cluster apply ./cut.toml --exact
         [87] This request changed nothing, because some of it cannot be:
-        the document: it has no groups; an export always has some, so the file may be cut (code 87 ERROR_INVALID_PARAMETER)
+        the document: it has no groups; an export always has some, so the file may be truncated (code 87 ERROR_INVALID_PARAMETER)
     "#]].assert_eq(&told.replace(&folder.path().display().to_string(), "."));
 }
 

@@ -18,7 +18,7 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<(), Trouble> 
     let answer = session.get(&["resources", name]).await?;
     let resource: ResourceView = session.read(&answer)?;
     let Some(process) = resource.monitor_process_id else {
-        let message = format!("'{}' is in no process now. Bring it online once", resource.name);
+        let message = format!("'{}' is not loaded in any process. Bring it online first", resource.name);
         return Err(Trouble::Unreached { code: ERROR_RESOURCE_NOT_AVAILABLE, message });
     };
     let kind: TypeView = session.read(&session.get(&["resource-types", &resource.resource_type]).await?)?;

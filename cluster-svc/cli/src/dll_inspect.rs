@@ -105,12 +105,12 @@ fn problems(library: &Library, looked: Option<&Result<Inspected, String>>) -> Ve
     let mut problems = Vec::new();
     let has = |name: &str| library.exports.iter().any(|export| export == name);
     if !has("Startup") && !has("StartupEx") {
-        problems.push("it exports neither Startup nor StartupEx, so it is no library of resource types".into());
+        problems.push("it exports neither Startup nor StartupEx, so it is not a resource library".into());
     }
     problems.extend(library.missing_libraries.iter().map(|name| format!("it needs {name}, which is not there")));
     let missing = &library.missing_imports;
     if !missing.is_empty() {
-        problems.push(format!("nobody has what it imports: {}", missing.join(", ")));
+        problems.push(format!("unresolved imports: {}", missing.join(", ")));
     }
     match looked {
         None => {}
@@ -118,7 +118,7 @@ fn problems(library: &Library, looked: Option<&Result<Inspected, String>>) -> Ve
         Some(Ok(inspected)) => {
             if inspected.types.is_empty() {
                 problems
-                    .push("no name of a resource type was found in it that it accepts; name one with --type".into());
+                    .push("it accepts none of the resource type names found in it; name one with --type".into());
             }
             for of in &inspected.types {
                 problems.extend(of.table_fault.iter().map(|fault| format!("type '{}': {fault}", of.name)));

@@ -51,7 +51,7 @@ pub(super) async fn stop_cluster(session: &Session) -> Result<(), Trouble> {
         }
     });
     limit.await.map_err(|_| {
-        let message = format!("it was accepted, but has not stopped in {seconds} seconds; it goes on");
+        let message = format!("it was accepted, but has not stopped in {seconds} seconds; the operation continues");
         Trouble::Unreached { code: code::ERROR_TIMEOUT, message }
     })
 }
@@ -139,17 +139,17 @@ fn show(lab: &Value) -> String {
         if link["Cut"] == true { vec![way] } else { on }
     };
     let cut: Vec<String> = items("Links").iter().flat_map(cut_at).collect();
-    let links = if cut.is_empty() { "All links are whole.".to_owned() } else { format!("Cut: {}.", cut.join(", ")) };
+    let links = if cut.is_empty() { "No link is cut.".to_owned() } else { format!("Cut: {}.", cut.join(", ")) };
     let is_off = |node: &Value| node["StorageCut"].as_bool() == Some(true);
     let off: Vec<String> = items("Nodes").iter().filter(|n| is_off(n)).map(|n| output::shown(&n["Name"])).collect();
     let storage = if off.is_empty() {
         String::new()
     } else {
-        format!("Without a way to the quorum device: {}.\n", off.join(", "))
+        format!("Cut off from the quorum device: {}.\n", off.join(", "))
     };
     let troubled = |node: &Value| Some((output::shown(&node["Name"]), node["Trouble"].as_str()?.to_owned()));
     let advice = |node: &Value, name: &str| match node["NeedsRebuild"].as_bool() {
-        Some(true) => format!(" Fill it anew from the others: cluster lab start {name} --rebuild"),
+        Some(true) => format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild"),
         Some(false) | None => String::new(),
     };
     let troubles: String = (items("Nodes").iter())

@@ -343,7 +343,7 @@ pub fn help(noun: &str) -> String {
     for row in TABLE.iter().filter(|row| row.noun == noun) {
         text.push_str(&format!("  /{:<24} {}\n", row.option, row.meaning.told(noun)));
     }
-    text.push_str("\nThe present syntax can more: `cluster --help`.\n");
+    text.push_str("\nThe current syntax has more commands: `cluster --help`.\n");
     text
 }
 

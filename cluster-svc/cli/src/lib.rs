@@ -181,7 +181,7 @@ fn run(cluster: Cluster) -> ExitCode {
             let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime,
                 Err(error) => {
-                    eprintln!("cluster: the system gives no event loop: {error}");
+                    eprintln!("cluster: cannot create an event loop: {error}");
                     return ExitCode::FAILURE;
                 }
             };

@@ -60,7 +60,7 @@ async fn of_node(session: &Session, node: &NodeView, answered_by: &str) -> Resul
         return session.client.ask_text(ask).await;
     }
     let Some(address) = node.api_address.clone() else {
-        return Err(Trouble::Argument(format!("{} is {}, and its log cannot be asked for", node.name, node.state)));
+        return Err(Trouble::Argument(format!("{} is {}, and its log cannot be fetched", node.name, node.state)));
     };
     let asked = address.clone();
     let token = tokio::task::spawn_blocking(move || access::token(&asked)).await.unwrap_or_else(|e| Err(e.into()));

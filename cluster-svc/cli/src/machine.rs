@@ -62,7 +62,7 @@ pub(super) fn join(given: &JoinNode) -> Result<(), Trouble> {
     }
     let token = JoinToken::read(token).ok_or_else(|| {
         Trouble::Argument(
-            "this is no join token, or not all of it; take what `cluster node token` prints on a member.".into(),
+            "the join token is invalid or incomplete; use what `cluster node token` prints on a member.".into(),
         )
     })?;
     let (known_name, known_address) = known.map(|known| (known.name, known.address)).unzip();
@@ -71,7 +71,7 @@ pub(super) fn join(given: &JoinNode) -> Result<(), Trouble> {
         return Err(Trouble::Argument(text.into()));
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Trouble::Argument(format!("the system gives no event loop: {error}")))?;
+    let runtime = runtime.map_err(|error| Trouble::Argument(format!("cannot create an event loop: {error}")))?;
     let secret = runtime.block_on(token.redeem()).map_err(|why| Trouble::Argument(format!("{why}.")))?;
     let name = machine.name.clone().or(known_name).unwrap_or_else(|| name(machine));
     let mut words = words(machine, dir, name, known_address)?;
@@ -120,9 +120,9 @@ fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>, Trouble> {
     for address in listen {
         let host = address.ip();
         let refused = |why: &str| Err(Trouble::Argument(format!("--listen {host}: {why}.")));
-        let IpAddr::V4(own) = host else { return refused("on several networks a node has IPv4 addresses") };
+        let IpAddr::V4(own) = host else { return refused("a node on several networks must use IPv4 addresses") };
         if address.port() != first.port() {
-            return refused(&format!("a node has the same port on all networks, and {first} was given before"));
+            return refused(&format!("a node must use the same port on all networks, and {first} was given before"));
         }
         let Some(length) = clusres::subnet_length(host) else {
             return refused("this machine has no such address (`ip addr` shows those that it has)");

@@ -81,7 +81,7 @@ async fn start_node(session: &Session, start: StartNode) -> Result<(), Trouble> 
     ]);
     let answer = session.client.ask(Ask::new(Method::POST, ["lab", "nodes", &name, "start"]).json(body)).await?;
     done.push(if force_quorum {
-        format!("{name} is started with force quorum: what it knows is the truth now, and the others have to join it.")
+        format!("{name} is started with force quorum: its configuration is now authoritative, and the others have to join it.")
     } else {
         format!("{name} is started.")
     });
@@ -118,7 +118,7 @@ async fn arrive(session: &Session, name: &str, wanted: &str) -> Result<(), Troub
         }
         if Instant::now() >= end {
             let message =
-                format!("it was accepted, but '{name}' is not {wanted} after {seconds} seconds ({state}); it goes on");
+                format!("it was accepted, but '{name}' is not {wanted} after {seconds} seconds ({state}); the operation continues");
             return Err(Trouble::Unreached { code: IO_PENDING, message });
         }
         tokio::time::sleep(LOOK_AGAIN).await;

@@ -155,7 +155,7 @@ pub(super) async fn control(
         Some(hex) => u32::from_str_radix(hex, 16),
         None => code.parse(),
     };
-    let number = number.map_err(|e| Trouble::Argument(format!("'{code}' is no control code: {e}.")))?;
+    let number = number.map_err(|e| Trouble::Argument(format!("'{code}' is not a control code: {e}.")))?;
     let input = RegistryValue::parse(ValueType::BINARY, input.unwrap_or_default())
         .map_err(|e| Trouble::Argument(format!("--input: {e}.")))?;
     let body = json!({ "Code": number, "Input": BASE64.encode(input.as_bytes()) });

@@ -95,7 +95,7 @@ pub(super) async fn set(session: &Session, given: SetQuorum) -> Result<(), Troub
     }
     show(session).await?;
     if answer["Pending"] == true {
-        session.say("The witness has not been taken over yet; `cluster quorum show` tells when it votes.")?;
+        session.say("The witness has not been taken over yet; `cluster quorum show` shows whether it votes.")?;
     }
     Ok(())
 }
@@ -116,7 +116,7 @@ pub(super) async fn explain(session: &Session, given: &ExplainQuorum) -> Result<
         if let Some(story) = &story {
             text.push_str(&format!("One after the other:\n{}", table("Fails", story)));
             if story.last().is_some_and(|last| last.fate == Fate::Stops) {
-                text.push_str("\nThen there is no cluster that anything more could fail in.\n");
+                text.push_str("\nThe cluster has stopped by then, so further failures change nothing.\n");
             }
             return Ok(text);
         }
@@ -292,7 +292,7 @@ impl Play {
         self.names.iter().find(is_meant).map(|(voter, _)| *voter).ok_or_else(|| {
             let known: Vec<&str> = self.names.iter().map(|(_, name)| name.as_str()).collect();
             let text = format!(
-                "--what-if: '{name}' is no voter. There are: {}. Write them like n1,n2 or n1+n2.",
+                "--what-if: '{name}' is not a voter. Voters: {}. Write them like n1,n2 or n1+n2.",
                 known.join(", ")
             );
             Trouble::Argument(text)

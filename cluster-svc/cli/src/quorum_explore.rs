@@ -130,7 +130,7 @@ fn reading(table: &Table) -> String {
     let votes = &table.start;
     let mut text = String::from("How to read this\n");
     if table.one_by_one.is_empty() {
-        text.push_str("  With one node there is nobody who could go on after it.\n");
+        text.push_str("  With one node, there is no other to take over.\n");
         return text;
     }
     text.push_str(if votes.dynamic_quorum {
@@ -147,7 +147,7 @@ fn reading(table: &Table) -> String {
         text.push_str("  In both, the witness is won by those who are left, unless it has failed itself.\n");
     }
     text.push_str(
-        "  The network in two: every way to part the nodes. Left is the smaller side, of equal ones that of node 1.\n  \
+        "  The network in two: every way to split the nodes. Left is the smaller side, of equal ones that of node 1.\n  \
          The numbers say in how many of the splits which side goes on. It is never both.\n",
     );
     text

@@ -43,7 +43,7 @@ fn a_key_called_like_another_place_is_that_key() {
             $ cluster group create ..
             [123] The name of a group cannot be '..': it means another place in an address. (code 123 ERROR_INVALID_NAME)
             $ cluster group show ..
-            [2] '..' cannot stand in an address; name the object by its id (it is listed with --json)
+            [2] '..' cannot be used in a URL; name the object by its id (it is listed with --json)
         "#]],
     );
 }

@@ -38,7 +38,7 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<(), Trouble>
     let up: Vec<String> = nodes.into_iter().filter(|node| node.state != "Down").map(|node| node.name).collect();
     if let Some(silent) = before.silent.iter().find(|silent| up.contains(silent)) {
         let message =
-            format!("{silent} does not say which version it has loaded, and nothing was interrupted; try again");
+            format!("{silent} did not report which version it has loaded, and nothing was interrupted; try again");
         return Err(Trouble::Unreached { code: IO_PENDING, message });
     }
     for node in &up {
@@ -149,7 +149,7 @@ fn warnings(libraries: &[LibraryView], kind: Option<&str>) -> String {
         let what = match () {
             () if digests.len() > 1 => "nodes run different versions of its library",
             () if of_kind().any(|one| one.newest == Some(false)) => {
-                "its library was built anew and the old version runs"
+                "its library was rebuilt, but the old version is still running"
             }
             () => continue,
         };
@@ -191,7 +191,7 @@ mod tests {
         check(&[("n1", old, true), ("n2", new, true)], &["different versions", "n1 that of time of 1", "n2 that of"]);
         check(
             &[("n1", old, true), ("n2", old, true)],
-            &["built anew", "n1, n2 that of time of 1", "reload \"Mail Box\""],
+            &["was rebuilt", "n1, n2 that of time of 1", "reload \"Mail Box\""],
         );
         check(&[("n1", ("1", None), true)], &[]);
         assert_eq!(warnings(&[library("n1", "1", true, Some(false))], Some("Other")), "");

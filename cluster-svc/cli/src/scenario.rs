@@ -197,7 +197,7 @@ fn read(file: &Path) -> Result<String, Failure> {
     }
     String::from_utf8(bytes).map_err(|error| {
         let line = 1 + error.as_bytes().iter().take(error.utf8_error().valid_up_to()).filter(|b| **b == b'\n').count();
-        Failure::at(line, "this is no UTF-8 text; save the file as UTF-8".to_owned())
+        Failure::at(line, "this is not UTF-8 text; save the file as UTF-8".to_owned())
     })
 }
 

@@ -74,7 +74,7 @@ impl Silence {
 
 /// The end of a command whose change was made, and that cannot see what came of it.
 pub(super) fn unseen(trouble: &Trouble) -> Trouble {
-    let message = format!("it was accepted; how it went cannot be seen: {trouble}");
+    let message = format!("it was accepted; its result cannot be read: {trouble}");
     Trouble::Unreached { code: IO_PENDING, message }
 }
 
@@ -170,7 +170,7 @@ impl Session {
 
     /// An answer as the type it has.
     pub(super) fn read<T: DeserializeOwned>(&self, value: &Value) -> Result<T, Trouble> {
-        serde_json::from_value(value.clone()).map_err(|e| self.client.strange(format!("an unexpected shape ({e})")))
+        serde_json::from_value(value.clone()).map_err(|e| self.client.strange(format!("an unexpected format ({e})")))
     }
 
     /// Prints an answer: as JSON when that was asked for, otherwise as people read it.
@@ -197,7 +197,7 @@ impl Session {
         self.print(&answer, || Ok(if self.is_old { cluster_exe::came_to(&accepted) } else { came_to(&accepted) }))?;
         let Some(seconds) = self.wait else { return Ok(()) };
         if accepted.pending {
-            let message = format!("it was accepted, but has not come to rest in {seconds} seconds; it goes on");
+            let message = format!("it was accepted, but has not settled in {seconds} seconds; the operation continues");
             return Err(Trouble::Unreached { code: IO_PENDING, message });
         }
         match hope {
@@ -310,7 +310,7 @@ fn is_online(accepted: &Accepted) -> Result<(), Trouble> {
     match group.or(resource) {
         Some((name, state, waiting)) if state != "Online" => {
             let why = if waiting.is_empty() { String::new() } else { format!(": {}", waiting.join("; ")) };
-            let message = format!("'{name}' came to rest in state {state}{why}");
+            let message = format!("'{name}' ended in state {state}{why}");
             Err(Trouble::Unreached { code: ONLINE_FAILED, message })
         }
         Some(_) | None => Ok(()),

@@ -19,7 +19,7 @@ pub(super) async fn update_level(session: &Session, what_if: bool) -> Result<(),
     session.print(&answer, || {
         let level = cluster.functional_level;
         Ok(if what_if {
-            format!("It could be done. The functional level is {level}.\n")
+            format!("The update is possible. The functional level is {level}.\n")
         } else {
             format!("The functional level is {level}.\n")
         })

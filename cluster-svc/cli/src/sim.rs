@@ -36,7 +36,7 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, aside: &mut
     let Some(last) = first.checked_add(options.count - 1) else {
         let most = u64::MAX - first + 1;
         return Err(Trouble::Argument(format!(
-            "after seed {first} there are only {most} seeds; take a smaller --seed"
+            "after seed {first} there are only {most} seeds; use a smaller --seed"
         )));
     };
     let mut bar = Bar::new(options.count, "storms");
@@ -86,7 +86,7 @@ fn speed(node_ms: u64, spent: Duration) -> String {
     let node_seconds = Duration::from_millis(node_ms).as_secs_f64();
     let cpu_seconds = spent.as_secs_f64();
     if node_ms == 0 || spent.is_zero() {
-        return "no storm passed, so there is no speed to tell".to_owned();
+        return "no storm passed, so there is no speed to report".to_owned();
     }
     let rate = node_seconds / cpu_seconds;
     format!(

@@ -107,7 +107,7 @@ fn exit_codes_say_how_it_went() {
         (&["run", "@/nonsense", "@/wrong", "@/good"], 2, "1 passed, 1 failed, 1 unreadable\n"),
         (&["run", "@/absent"], 2, "UNREADABLE @/absent\n    line 1: cannot be read: "),
         (&["run", "@"], 2, "line 1: this is a folder; name files, such as @/*.scenario"),
-        (&["run", "@/latin"], 2, "line 2: this is no UTF-8 text"),
+        (&["run", "@/latin"], 2, "line 2: this is not UTF-8 text"),
         (&["run", "@/long"], 2, "has at most 67108864 bytes"),
         (&["check", "@/good", "@/wrong"], 0, "readable   @/good\nreadable   @/wrong\n"),
         (&["check", "@/nonsense"], 2, "UNREADABLE @/nonsense\n    line 1, column 1: 'jump'"),

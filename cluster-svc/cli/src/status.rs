@@ -67,7 +67,7 @@ async fn follow(session: &Session) -> Result<(), Trouble> {
 }
 
 /// Above what was seen last.
-const NOBODY: &str = "No node answers; this is how things stood. Trying again.";
+const NOBODY: &str = "No node answers; this is the last known state. Trying again.";
 
 /// Everything that is shown.
 fn screen(cluster: &ClusterView, nodes: &[NodeView], groups: &[GroupView], resources: &[ResourceView]) -> String {

@@ -35,7 +35,7 @@ pub(super) async fn listen(
             }
         }
         if pending.len() > LINE_BYTES {
-            return Err(session.client.strange("an endless line".to_owned()));
+            return Err(session.client.strange("a line that is too long".to_owned()));
         }
     }
     Ok(())

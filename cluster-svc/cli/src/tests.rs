@@ -173,7 +173,7 @@ fn a_change_that_may_have_been_made_has_an_exit_code_of_its_own() {
         };
         let (code, text) = told(&["group", "create", "New"]).await;
         assert_eq!(code, 124, "{text}");
-        assert!(text.contains("may have taken effect") && text.contains("Look with: cluster group list"), "{text}");
+        assert!(text.contains("may have taken effect") && text.contains("Check with: cluster group list"), "{text}");
         let (code, text) = told(&["group", "show", "Nobody"]).await;
         assert_eq!(code, 1, "a refusal: {text}");
     });

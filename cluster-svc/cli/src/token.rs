@@ -37,7 +37,7 @@ pub(super) async fn run(session: &Session, verb: Option<Token>) -> Result<(), Tr
             }
             let ask = Ask::new(Method::DELETE, ["registry", READERS_KEY]).query("value", &name);
             session.client.ask(ask).await?;
-            session.print(&json!({ "Revoked": name }), || Ok(format!("'{name}' is let in no more.\n")))
+            session.print(&json!({ "Revoked": name }), || Ok(format!("'{name}' is revoked.\n")))
         }
     }
 }
@@ -55,7 +55,7 @@ pub(super) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
     let answer = session.client.ask(ask).await?;
     let told: RotationView = session.read(&answer)?;
     session.print(&answer, || {
-        let mut text = "The cluster has another secret. Who shows anything made with the former one is refused: evicted machines, join tokens, \
+        let mut text = "The cluster has a new secret. Everything based on the old one is now refused: evicted machines, join tokens, \
                         the token of the cluster, read-only tokens, open dashboards.\n"
             .to_owned();
         for name in &told.left_out {
@@ -65,7 +65,7 @@ pub(super) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
             );
         }
         for name in &told.behind {
-            text += &format!("{name} goes on with the former one until it hears from the others again.\n");
+            text += &format!("{name} keeps using the old secret until it hears from the others again.\n");
         }
         Ok(text + &format!("Programs of the nodes find the new token by themselves. Others need this one:\n\n{}\n", told.token))
     })
@@ -74,7 +74,7 @@ pub(super) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
 async fn create(session: &Session, name: &str) -> Result<(), Trouble> {
     if has(&names(session).await?, name) {
         let text =
-            format!("there is a token '{name}' already; take another name, or revoke it: `cluster token revoke`");
+            format!("there is a token '{name}' already; choose another name, or revoke it: `cluster token revoke`");
         return Err(Trouble::Argument(text));
     }
     // On a network it says which cluster it belongs to, like the owner's.

@@ -14,7 +14,7 @@ pub(super) enum Trouble {
     #[error("{} (code {} {})", .0.message, .0.code, .0.name)]
     Refused(RefusalView),
     /// Nobody can say what became of a change.
-    #[error("{} Look with: {look} (code {} {})", .error.message, .error.code, .error.name)]
+    #[error("{} Check with: {look} (code {} {})", .error.message, .error.code, .error.name)]
     Unknown {
         /// As the cluster has it, or would.
         error: RefusalView,
@@ -41,7 +41,7 @@ pub(super) enum Trouble {
         why: String,
     },
     /// Whoever is there is no cluster.
-    #[error("{url} answered something that is no answer of a cluster: {what}. Is it the right address?")]
+    #[error("{url} did not answer like a cluster: {what}. Is it the right address?")]
     Strange {
         /// Where.
         url: String,

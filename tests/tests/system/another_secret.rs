@@ -97,7 +97,7 @@ fn who_was_evicted_is_refused_after_a_rotation_and_groups_go_on() {
         client.command(&format!("echo $$ >/var/lib/reader; {read}")).stdout(Stdio::null()).spawn().expect("a shell");
     client.until("wc -l </var/lib/read", PATIENCE, |count| count.trim().parse::<u32>().is_ok_and(|count| count > 10));
     let told = n2.ok("cluster rotate-secret --leave-out");
-    assert!(told.contains("n4 was down") && !told.contains("goes on with the former one"), "{told}");
+    assert!(told.contains("n4 was down") && !told.contains("keeps using the old secret"), "{told}");
     let lines = client.ok("wc -l </var/lib/read").trim().parse::<u32>().expect("a number") + 100;
     client
         .until("wc -l </var/lib/read", PATIENCE, |count| count.trim().parse::<u32>().is_ok_and(|count| count > lines));
@@ -174,7 +174,7 @@ fn a_rotation_can_break_off_anywhere() {
             machine.until("cluster node list", PATIENCE, |list| are_up(list, &["n1", "n2", "n3"]));
         }
         let told = asked.until_ready("cluster rotate-secret");
-        assert!(!told.contains("left out") && !told.contains("goes on with"), "{told}");
+        assert!(!told.contains("left out") && !told.contains("keeps using"), "{told}");
         let secrets: Vec<String> = machines.iter().map(secret_of).collect();
         assert!(secrets.iter().all(|secret| *secret == secrets[0]), "round {round}");
     }

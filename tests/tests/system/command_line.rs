@@ -157,7 +157,7 @@ fn quorum(shell: &Shell, lab: &Lab) {
     let host = lab.get("/quorum")["Witness"]["HostNode"].as_str().expect("it votes somewhere").to_owned();
     let other = ["n1", "n2", "n3"].into_iter().find(|name| *name != host).expect("there are three");
     shell.good(&["lab", "cut-storage", other]);
-    shell.good(&["lab", "show"]).says(&[&format!("Without a way to the quorum device: {other}.")]);
+    shell.good(&["lab", "show"]).says(&[&format!("Cut off from the quorum device: {other}.")]);
     shell.good(&["lab", "mend-storage", other]);
     assert_eq!(lab.get("/quorum")["Witness"]["HostNode"], host);
     // A node is started as it was asked for.
@@ -185,7 +185,7 @@ fn exit_codes(shell: &Shell) {
     check(&["quorum", "set", "--resource", "Web IP"], 1, &["5021", "Arbitrate"]);
     check(&["quorum", "set", "--resource", "nobody"], 1, &["5007"]);
     check(&["quorum", "set", "--path", "x", "--node-majority"], 2, &["--path"]);
-    check(&["quorum", "explain", "--what-if", "n9"], 2, &["'n9' is no voter"]);
+    check(&["quorum", "explain", "--what-if", "n9"], 2, &["'n9' is not a voter"]);
     check(&["node", "start", "n1"], 1, &["5023", "must be stopped"]);
     check(&["lab", "cut-storage", "n9"], 1, &["no node 'n9'"]);
     check(&["lab", "kill", "n9"], 1, &["no node 'n9'"]);

@@ -182,10 +182,10 @@ fn what_is_broken_off_leaves_nothing_and_what_is_to_be_kept_is_kept() {
             std::thread::sleep(LOOK_INTERVAL);
         }
         lab::signal(own, signal);
-        let output = end(child, END_LIMIT, "a story that was broken off");
+        let output = end(child, END_LIMIT, "a story that was aborted");
         let out = String::from_utf8_lossy(&output.stdout).into_owned();
         assert_eq!(output.status.code(), Some(2), "{out}");
-        assert!(out.contains("it was broken off by a signal"), "{out}");
+        assert!(out.contains("it was aborted by a signal"), "{out}");
         check_nothing_left(&ground);
     }
 

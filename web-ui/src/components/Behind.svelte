@@ -29,7 +29,7 @@
     <Listing path="/networks" columns={['Name', 'State', 'Role']} empty="No networks." />
     <Listing path="/network-interfaces" title="Interfaces" columns={['Name', 'Node', 'Network', 'State']} empty="No interfaces." />
   {:else if desk.page === 'sets'}
-    <Listing path="/group-sets" columns={['Name', 'Groups', 'DependsOn']} empty="No group sets: cluster group-set create NAME --groups A,B" />
+    <Listing path="/group-sets" columns={['Name', 'Groups', 'DependsOn']} empty="No group sets: cluster group-set create NAME" />
     <Listing path="/affinity-rules" title="Affinity rules" columns={['Name', 'RuleType', 'Groups']} empty="No affinity rules: cluster affinity-rule create NAME --type DifferentNode" />
   {:else}
     <Files />

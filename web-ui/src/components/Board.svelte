@@ -136,7 +136,7 @@
     {/snippet}
   </Reasons>
 {:else}
-  <p class="waiting"><Icon name="dots" /> The board comes with the first answer of the cluster.</p>
+  <p class="waiting"><Icon name="dots" /> Waiting for the first answer from the cluster.</p>
 {/if}
 
 <style>

@@ -15,12 +15,12 @@
 
   async function run(isTest: boolean): Promise<void> {
     stop = new AbortController();
-    [progress, problem] = ['It begins…', null];
+    [progress, problem] = ['Starting…', null];
     const lines = properties.split('\n').map((line) => line.trim()).filter((line) => line !== '');
     try {
       done(await check({ ResourceType: type, Test: isTest, Properties: lines }, stop.signal, (line) => (progress = line)));
     } catch (error) {
-      problem = stop.signal.aborted ? 'Stopped.' : error instanceof Refusal ? error.message : 'The lab does not answer any more.';
+      problem = stop.signal.aborted ? 'Stopped.' : error instanceof Refusal ? error.message : 'The lab no longer answers.';
     }
     progress = null;
   }

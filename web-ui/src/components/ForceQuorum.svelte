@@ -28,10 +28,10 @@
     </select>
   </label>
   <ul>
-    <li><strong>{node}</strong> forms the cluster alone, without asking anybody. What it knows is the truth from then on.</li>
+    <li><strong>{node}</strong> forms the cluster alone, without asking anybody. Its configuration is authoritative from then on.</li>
     <li>What the others agreed on without it <strong>is lost</strong>: they join again with an empty store.</li>
     {#if den.quorumLost}
-      <li>Right when the others cannot come back. When they can, start them or mend the links instead: then nothing is lost.</li>
+      <li>Do this only if the others cannot come back. If they can, start them or repair the links instead: then nothing is lost.</li>
     {:else}
       <li>The others <strong>have quorum</strong> now. There will be two clusters until they see each other; then the forced one wins (event 5396).</li>
     {/if}

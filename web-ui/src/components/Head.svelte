@@ -57,13 +57,13 @@
         <span>You are looking back at {clock(den.lookingAt)}.</span>
         <button type="button" class="btn" data-testid="back-to-now" onclick={() => (den.lookingAt = null)}><Icon name="back" size={13} />Back to now</button>
       {:else if (den.quorumLost || den.isSilent) && den.lab !== null}
-        <ActionButton action={healAll()} text="Start and mend everything" icon="heal" testid="heal-all" main />
+        <ActionButton action={healAll()} text="Start and repair everything" icon="heal" testid="heal-all" main />
         {#if stopped.length > 1}{#each stopped.slice(0, 3) as node (node.Name)}<ActionButton action={startNode(node.Name)} text="Start {node.Name}" icon="play" />{/each}{/if}
         {#if !den.isSilent}<ForceQuorum />{/if}
       {:else}
         {#if !sim.isOn}
           {#each stopped.slice(0, 3) as node (node.Name)}<ActionButton action={startNode(node.Name)} text="Start {node.Name}" icon="play" />{/each}
-          {#if stopped.length > 1 || den.lab?.Links.some((link) => link.Cut || (link.CutOn ?? []).length > 0) || den.lab?.Nodes.some((node) => node.StorageCut)}<ActionButton action={healAll()} text="Mend everything" icon="heal" testid="heal-all" />{/if}
+          {#if stopped.length > 1 || den.lab?.Links.some((link) => link.Cut || (link.CutOn ?? []).length > 0) || den.lab?.Nodes.some((node) => node.StorageCut)}<ActionButton action={healAll()} text="Repair everything" icon="heal" testid="heal-all" />{/if}
           {#if fresh !== null && motion(1) > 0}<button type="button" class="btn" data-testid="replay" title="The last incident once more, at half speed" onclick={() => replay(fresh.from, fresh.until)}><Icon name="retry" size={13} />Replay</button>{/if}
         {/if}
         {#if IS_BUILT && questions.length > 0 && (!sim.isOn || sim.isFromLive)}

@@ -54,7 +54,7 @@
         {/if}
       </li>
     {:else}
-      <li class="none">Nothing has gone wrong{den.lab === null ? '' : ' yet. Kill a node, or cut a wire in the picture above'}.</li>
+      <li class="none">Nothing has gone wrong{den.lab === null ? '' : ' yet. Kill a node, or cut a link in the picture above'}.</li>
     {/each}
   </ul>
   {#if list.length > limit}<button type="button" class="link more" onclick={() => (limit += 30)}>{list.length - limit} earlier</button>{/if}

@@ -39,7 +39,7 @@
   {#each story(sim.text) as part, i (i)}<p>{part}</p>{/each}
   {#if present !== undefined}
     <section class="ask-box" aria-label="Question" data-testid="question">
-      <h2>{present.isNext ? 'What comes next?' : 'What is so now?'}</h2>
+      <h2>{present.isNext ? 'What comes next?' : 'What is true now?'}</h2>
       <p>“{present.claim}”</p>
       <span class="answers">
         <button type="button" class="btn" data-testid="answer-yes" onclick={() => answer(present.line, true)}>True</button>

@@ -54,7 +54,7 @@
           onfocus={() => preview(act(link))}
           onblur={() => preview(null)}
         >
-          <title>{link.from} – {link.to}: {words(link)}. Click to {link.cut === 'none' ? 'cut' : 'mend'}.</title>
+          <title>{link.from} – {link.to}: {words(link)}. Click to {link.cut === 'none' ? 'cut' : 'repair'}.</title>
           <line class="reach" x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
           <line class="wire" class:off={link.cut !== 'none'} class:none={!hears(link.from) || !hears(link.to)} x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
         </g>
@@ -76,7 +76,7 @@
             onfocus={() => preview(setStorage(name, !isStorageCut(name)))}
             onblur={() => preview(null)}
           >
-            <title>{name} and {witness.Resource}: {isStorageCut(name) ? 'cut' : isHost ? 'the witness votes there' : 'whole'}. Click to {isStorageCut(name) ? 'mend' : 'cut'}.</title>
+            <title>{name} and {witness.Resource}: {isStorageCut(name) ? 'cut' : isHost ? 'the witness votes there' : 'whole'}. Click to {isStorageCut(name) ? 'repair' : 'cut'}.</title>
             <line class="reach" x1={at(name).x} y1={at(name).y} x2={WITNESS.x} y2={WITNESS.y} />
             <line class={isHost ? 'hold' : 'wire none'} class:off={isStorageCut(name)} x1={at(name).x} y1={at(name).y} x2={WITNESS.x} y2={WITNESS.y} />
           </g>

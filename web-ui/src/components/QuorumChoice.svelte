@@ -26,7 +26,7 @@
 </script>
 
 {#if items.length > 0}
-  <ActionMenu label="Count votes otherwise" icon="anchor" object="of the cluster" testid="quorum-set" {items} />
+  <ActionMenu label="Change the quorum model" icon="anchor" object="of the cluster" testid="quorum-set" {items} />
 {:else}
   <span class="hint">A Physical Disk or a File Share Witness that is online can be made the witness.</span>
 {/if}

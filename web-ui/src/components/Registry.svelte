@@ -37,7 +37,7 @@
   const remove = (value: string): Action => ({
     label: 'Delete',
     hint: `Delete ${value} of ${at}`,
-    command: `cluster registry delete ${quoted(at)} --value ${quoted(value)}`,
+    command: `cluster registry delete ${quoted(at)} ${quoted(value)}`,
     requests: [{ method: 'DELETE', path: `/registry?key=${encodeURIComponent(at)}&value=${encodeURIComponent(value)}` }],
   });
   async function save(event: SubmitEvent, value: Key['Values'][number]): Promise<void> {

@@ -27,7 +27,7 @@
     <button type="button" class="btn" aria-label="To the beginning" onclick={() => (sim.pause(), void sim.go(0))}><Icon name="first" /></button>
     <button type="button" class="btn" aria-label="One event back" data-testid="sim-back" onclick={() => sim.step(-1)}><Icon name="left" /></button>
     <button type="button" class="btn on" data-testid="sim-play" onclick={() => (sim.isPlaying ? sim.pause() : sim.play())}><Icon name={sim.isPlaying ? 'pause' : 'play'} />{sim.isPlaying ? 'Pause' : 'Play'}</button>
-    <button type="button" class="btn" aria-label="One event on" data-testid="sim-step" onclick={() => sim.step(1)}><Icon name="right" /></button>
+    <button type="button" class="btn" aria-label="One event forward" data-testid="sim-step" onclick={() => sim.step(1)}><Icon name="right" /></button>
     <select class="btn" aria-label="Speed" bind:value={sim.speed}>{#each SPEEDS as speed (speed)}<option value={speed}>{speed}×</option>{/each}</select>
   </span>
   <output class="clock" data-testid="sim-now">+{(sim.now / 1000).toFixed(2)} s</output>

@@ -59,7 +59,7 @@
     // The list is empty as soon as the field is.
     for (const chosen of [...(list ?? [])]) {
       const report = libraryReport(await chosen.text());
-      if (report === null) problem = `${chosen.name} is no report. Make one with: cluster dll test LIBRARY --type TYPE --json > test.json`;
+      if (report === null) problem = `${chosen.name} is not a report. Make one with: cluster dll test LIBRARY --type TYPE --json > test.json`;
       else {
         add(report);
         open = (types.value ?? []).find((type) => about(type).includes(report))?.Name ?? open;
@@ -97,7 +97,7 @@
         <div>
           <h3>Reports of the library</h3>
           {#if den.lab !== null}<CheckLibrary type={type.Name} library={type.DllName} done={add} />{/if}
-          {#each about(type) as report (report.kind + report.file)}<LibraryReport {report} />{:else}{#if den.lab === null}<p>None yet. These make them; drop the files here.</p>{/if}{/each}
+          {#each about(type) as report (report.kind + report.file)}<LibraryReport {report} />{:else}{#if den.lab === null}<p>None yet. These commands write them; drop the files here.</p>{/if}{/each}
           {#if den.lab === null}<pre class="mono">{commands(type).join('\n')}</pre>{/if}
         </div>
       </section>

@@ -58,7 +58,7 @@
           </div>
         </li>
       {:else}
-        <li><span></span><p>Nobody who answers has told more of it.</p></li>
+        <li><span></span><p>The reachable nodes report no further details.</p></li>
       {/each}
     </ol>
     {#if more !== undefined}<footer>{@render more(asked, close)}</footer>{/if}

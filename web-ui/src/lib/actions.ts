@@ -189,7 +189,7 @@ const START_TIMEOUT_MS = 80_000;
 
 /** Starts a node whose store is damaged or lost with what the others have. */
 export const rebuildNode = (node: string): Action =>
-  action('Rebuild', `Fill ${node} anew from the others; what it had is kept aside`, ['lab start', quoted(node), '--rebuild'], {
+  action('Rebuild', `Rebuild ${node} from the other nodes; its old store is set aside`, ['lab start', quoted(node), '--rebuild'], {
     ...post(`/lab/nodes/${part(node)}/start`, { Rebuild: true }),
     timeoutMs: START_TIMEOUT_MS,
   });
@@ -200,7 +200,7 @@ export const startNode = (node: string): Action =>
 /** Makes a node form a cluster alone. One whose service runs is ended first, as Windows asks for it too. */
 export const forceQuorum = (node: string, isStopped: boolean): Action => ({
   label: 'Force quorum',
-  hint: `${node} forms a cluster alone, and what it knows becomes the truth`,
+  hint: `${node} forms a cluster alone, and its configuration becomes authoritative`,
   command: `${isStopped ? '' : `cluster lab kill ${quoted(node)} && `}cluster node start ${quoted(node)} --force-quorum`,
   requests: [
     ...(isStopped ? [] : [post(`/lab/nodes/${part(node)}/kill`)]),
@@ -210,7 +210,7 @@ export const forceQuorum = (node: string, isStopped: boolean): Action => ({
 
 export const setStorage = (node: string, cut: boolean): Action =>
   action(
-    cut ? 'Cut storage' : 'Mend storage',
+    cut ? 'Cut storage' : 'Repair storage',
     cut ? `${node} runs on, but the quorum device is out of its reach` : `${node} reaches the quorum device again`,
     [cut ? 'lab cut-storage' : 'lab mend-storage', quoted(node)],
     { method: 'PUT', path: '/lab/storage', body: { Node: node, Cut: cut } },
@@ -225,7 +225,7 @@ export const setLink = (from: string, to: string, cut: boolean): Action =>
   );
 
 export const healAll = (): Action =>
-  action('Heal everything', 'All links and storage paths whole, all nodes running', ['lab heal'], post('/lab/heal'));
+  action('Heal everything', 'Repair all links and storage paths, and start all nodes', ['lab heal'], post('/lab/heal'));
 
 function assignment(name: string, value: unknown): string {
   const text = Array.isArray(value) ? value.join(',') : value === null ? '' : String(value);

@@ -46,7 +46,7 @@ export function headline(scene: Scene): Headline {
   const failed = scene.groups.filter((group) => group.State === 'Failed').map((group) => group.Name);
   const down = scene.nodes.filter((node) => node.State === 'Down' || scene.lab?.Nodes.find((one) => one.Name === node.Name)?.Process === 'stopped').map((node) => node.Name);
   const last = scene.incidents[0];
-  if (failed.length > 0) return { sign: 'alarm', icon: 'cross', title: `${listed(failed)} ${failed.length === 1 ? 'has' : 'have'} failed`, text: 'Policy does not try again by itself, or not yet. Open the group to see why.' };
+  if (failed.length > 0) return { sign: 'alarm', icon: 'cross', title: `${listed(failed)} ${failed.length === 1 ? 'has' : 'have'} failed`, text: 'The restart policy has given up, or is waiting to retry. Open the group to see why.' };
   if (away.length > 0) {
     // At the very moment of a fault nothing has been away for any time.
     const isCause = last !== undefined && last.kind !== 'moved' && (last.isOpen || last.until >= now - JUST_MS);

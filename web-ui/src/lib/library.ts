@@ -40,7 +40,7 @@ export async function check(wanted: Check, signal: AbortSignal, tell: (line: str
       if (report !== null) return report;
     }
   }
-  throw new Error('The lab has ended before the report was there.');
+  throw new Error('The lab stopped before the report was complete.');
 }
 
 /** Null when the text is neither. */

@@ -52,9 +52,9 @@ export const STEP_WORDS: Record<Step, string> = {
   Won: 'This node owns the device',
   Lost: 'This node does not get the device',
   TakenOver: "The ownership epoch is raised and the witness's store copied: whoever had it before is fenced",
-  Refused: "The witness's store cannot be had, or is not the one that voted",
+  Refused: "The witness's store is unavailable, or is not the one that voted",
   Hosted: 'The witness votes on this node from now on',
-  Ended: 'This node hosts the witness no more',
+  Ended: 'This node no longer hosts the witness',
 };
 
 export const stepTone = (step: Step): Tone => STEP_TONES[step];

@@ -42,5 +42,5 @@ function away(group: string, all: readonly Outcome[]): string {
 
 function sure(forecast: Forecast | null): string {
   if (forecast === null) return '';
-  return forecast.outcomes.length < RUNS ? `Run ${forecast.outcomes.length} of ${RUNS}.` : `So it is in ${RUNS} runs.`;
+  return forecast.outcomes.length < RUNS ? `Run ${forecast.outcomes.length} of ${RUNS}.` : `Based on ${RUNS} runs.`;
 }

@@ -142,7 +142,7 @@ class Sim {
     try {
       if (!this.isOn) {
         const answer = await fetch(`${API}/simulations/state`);
-        if (!answer.ok) throw new Error('The cluster does not tell its state. Without quorum there is nothing to go on from.');
+        if (!answer.ok) throw new Error('The state of the cluster could not be read. A cluster needs quorum to be copied.');
         this.#state = base64(new Uint8Array(await answer.arrayBuffer()));
       }
       // The answer to the question before stays, for comparison.
@@ -319,7 +319,7 @@ class Sim {
     if (request.method === 'GET' && request.path.startsWith('/quorum/steps')) return { Steps: den.entries.filter((one) => one.Step !== null), Silent: [] };
     if (request.method === 'GET') return this.#engine(0).ask({ get: request.path });
     const acts = lines(request, this.#stopped());
-    if (acts === null) throw new Refusal(501, null, 'Not in a simulation', 'The simulation has no word for this. Do it to the live cluster.', {});
+    if (acts === null) throw new Refusal(501, null, 'Not in a simulation', 'The simulation does not support this command. Run it on the live cluster.', {});
     await this.#act(acts);
     return {};
   }

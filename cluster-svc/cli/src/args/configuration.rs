@@ -17,7 +17,7 @@ pub struct Export {
 
 /// `cluster apply`
 ///
-/// What the document says becomes so, all of it or nothing; what it does not say stays. Applied again it changes nothing.
+/// The document is applied entirely or not at all; what it omits is kept. Applied again it changes nothing.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Apply {
     /// The document, TOML or JSON
@@ -26,7 +26,7 @@ pub struct Apply {
     /// Only show how the cluster differs from it
     #[arg(long)]
     pub dry_run: bool,
-    /// The document is the whole truth: delete groups, resources and settings that it does not have
+    /// Also delete the groups, resources and settings that are not in the document
     #[arg(long)]
     pub exact: bool,
 }
@@ -34,7 +34,7 @@ pub struct Apply {
 /// `cluster import`
 ///
 /// On a node of the real cluster, `reg export HKLM\\Cluster cluster.reg` writes the whole configuration, and
-/// `Get-ClusterLog -Destination .` what happened. Secrets are dropped while reading, and everything that is guessed is told.
+/// `Get-ClusterLog -Destination .` what happened. Secrets are dropped while reading, and everything that is guessed is reported.
 /// With --output, --history or --html only these files are written. Otherwise the roles come into the running cluster; their resources are
 /// played there.
 #[derive(Args, Debug, Clone, PartialEq)]
@@ -42,7 +42,7 @@ pub struct Import {
     /// Files of one cluster, in any order
     #[arg(value_name = "FILE", required = true)]
     pub files: Vec<PathBuf>,
-    /// Give nodes, the cluster and names on the network other names
+    /// Replace the names of the nodes and the cluster, and the network names
     #[arg(long)]
     pub rename: bool,
     /// Write a document instead, for `cluster sim sweep` and `cluster apply`; no cluster is needed
@@ -51,7 +51,7 @@ pub struct Import {
     /// Only show what would come into the running cluster
     #[arg(long, conflicts_with_all = ["output", "history", "html"])]
     pub dry_run: bool,
-    /// Write what happened there, as the cluster logs tell it, to this file, and change no cluster: JSON, one event a line
+    /// Write the events in the cluster logs to this file, and change no cluster: JSON, one event per line
     #[arg(long, value_name = "FILE")]
     pub history: Option<PathBuf>,
     /// Draw what happened there, as the dashboard does, on a page that opens from disk

@@ -14,12 +14,12 @@ pub enum Dll {
     Inspect(Inspect),
     /// Tests whether a library keeps the rules of the Resource API
     ///
-    /// Whole lives of resources in monitors of their own; nothing of a running cluster is touched. Exit code 0: it keeps
+    /// Runs full life cycles of resources in monitors of their own; nothing of a running cluster is touched. Exit code 0: it keeps
     /// them; 1: it does not; 2: it cannot be tested.
     Test(LibraryTest),
-    /// What the libraries of the running cluster were found to do wrong
+    /// Violations of the Resource API by libraries of the running cluster
     Findings,
-    /// How calls are treated that a library should not make: show, or set for a resource type
+    /// How forbidden calls from a library are handled: show, or set for a resource type
     Guard(Guarded),
 }
 
@@ -41,7 +41,7 @@ pub struct LibraryTest {
     /// The resource type to test
     #[arg(long = "type", value_name = "TYPE")]
     pub resource_type: String,
-    /// A private property of the resources, NAME=VALUE or NAME:TYPE=VALUE; {} in it is a number of its own for each
+    /// A private property of the resources, NAME=VALUE or NAME:TYPE=VALUE; {} in it is a unique number for each
     /// resource, {port} a free TCP port; may be given many times
     #[arg(long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
@@ -72,11 +72,11 @@ pub struct Guarded {
 /// `CallGuard` of a resource type.
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GuardWord {
-    /// It works, and nobody is told
+    /// The call works and is not reported
     Off,
-    /// It works, and is told
+    /// The call works and is reported
     Warn,
-    /// It answers 1131
+    /// The call fails with error 1131
     Fail,
     /// It blocks until DeadlockTimeout, as on Windows
     Deadlock,

@@ -27,7 +27,7 @@ pub struct Machine {
     /// Where the node lives
     #[command(flatten)]
     pub folder: Folder,
-    /// Set the node up and end: it is started later, by systemd for example
+    /// Set the node up and exit, so that it can be started later, by systemd for example
     #[arg(long)]
     pub setup: bool,
 }
@@ -59,7 +59,7 @@ pub struct RunNode {
 pub struct JoinNode {
     /// What `cluster node token` prints on a member
     pub token: String,
-    /// This machine was a node, and its cluster does not know it any more: join again with an empty store. The former one is kept aside
+    /// Join again with an empty store, when the cluster no longer knows this node. The old store is set aside
     #[arg(long)]
     pub rebuild: bool,
     /// What it is on this machine
@@ -70,7 +70,7 @@ pub struct JoinNode {
 /// `cluster node token`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct NodeToken {
-    /// How long it lets nodes in
+    /// How many hours the token is valid
     #[arg(long, default_value_t = 24, value_parser = clap::value_parser!(u32).range(1..=8760))]
     pub hours: u32,
     /// Where the node lives

@@ -44,7 +44,7 @@ pub struct Cluster {
 
 /// Below the examples of the first help page.
 pub(super) const AFTER_HELP: &str = "Exit code: 0 done; the Win32 code of the refusal when it is 255 or less, otherwise 1 (the message \
-    names the full code): nothing was changed; 124: nobody knows, it may have taken effect. 2 for a command line that cannot \
+    names the full code): nothing was changed; 124: outcome unknown, it may have taken effect. 2 for a command line that cannot \
     be read.";
 
 /// Options of every command.
@@ -54,13 +54,13 @@ pub struct Common {
     /// on this computer [default: the latter, found by itself]
     #[arg(long = "cluster", value_name = "URL", env = "CLUSTER_ENDPOINT", global = true)]
     pub endpoint: Option<String>,
-    /// Read only what is certain to be true now; refused when the cluster has no quorum
+    /// Never return stale data; refused when the cluster has no quorum
     #[arg(long, global = true)]
     pub consistent: bool,
     /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
-    /// Wait until the object has come to rest, for at most so many seconds, or `done`: as long as it takes [default when given
+    /// Wait until the object has settled, for at most this many seconds, or `done` for no limit [default when given
     /// alone: 60]
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60", global = true, value_parser = seconds)]
     pub wait: Option<u32>,
@@ -100,7 +100,7 @@ pub enum Command {
     /// Resource types
     #[command(subcommand, alias = "resourcetype")]
     Restype(Restype),
-    /// Libraries of resource types: look at one, test one, see what was found
+    /// Resource libraries: inspect one, test one, list violations
     #[command(subcommand)]
     Dll(Dll),
     /// Sets of groups, for which other groups wait
@@ -123,15 +123,15 @@ pub enum Command {
     Registry(Registry),
     /// Writes the whole configuration as a document
     Export(Export),
-    /// Makes the cluster as a document says
+    /// Applies a configuration document to the cluster
     Apply(Apply),
-    /// Reads what a real cluster gives: its registry, its cluster log, JSON of its cmdlets
+    /// Imports from a real cluster: its registry export, its cluster log, JSON of its cmdlets
     Import(Import),
     /// Common properties of the cluster: show, or set with NAME=VALUE
     Properties(Assignments),
     /// Private properties of the cluster: show, or set with NAME=VALUE
     Params(Assignments),
-    /// Gives the cluster another name
+    /// Renames the cluster
     Rename {
         /// The new name: 1 to 15 letters, digits and hyphens
         new_name: String,
@@ -166,13 +166,14 @@ pub enum Command {
     Stop,
     /// Raises the functional level, when all nodes run a newer program (Update-ClusterFunctionalLevel)
     UpdateFunctionalLevel {
-        /// Only look whether it could be done
+        /// Only check whether the update is possible
         #[arg(long)]
         what_if: bool,
     },
-    /// Gives a cluster on several machines another secret: evicted machines, earlier tokens and old backups are refused from then on
+    /// Replaces the secret of a cluster on several machines: evicted machines, earlier tokens and old backups are then
+    /// refused
     RotateSecret {
-        /// Go on although nodes are down: they have to join again
+        /// Continue even if nodes are down: they will have to join again
         #[arg(long)]
         leave_out: bool,
     },
@@ -237,7 +238,7 @@ pub struct Assignments {
 pub enum Node {
     /// All nodes
     List,
-    /// Runs a node of a cluster on several machines: forms the cluster the first time, later goes on
+    /// Runs a node of a cluster on several machines; the first run forms the cluster
     Run(RunNode),
     /// Joins a cluster on other machines, and runs the node
     Join(JoinNode),
@@ -266,7 +267,7 @@ pub enum Node {
     Start(StartNode),
     /// End its Cluster service in an orderly way
     Stop(Named),
-    /// Take it out of the cluster for good
+    /// Remove it from the cluster permanently
     Evict(Named),
     /// Verbs of every noun
     #[command(flatten)]
@@ -278,7 +279,7 @@ pub enum Node {
 pub struct StartNode {
     /// Name or id
     pub name: String,
-    /// Form a cluster alone, without quorum: what this node knows becomes the truth (-FQ)
+    /// Form a cluster alone, without quorum: this node's configuration becomes authoritative (-FQ)
     #[arg(long, visible_alias = "fix-quorum", conflicts_with = "prevent_quorum")]
     pub force_quorum: bool,
     /// Only join; never form a cluster (-PQ)
@@ -346,17 +347,17 @@ pub enum Registry {
         #[arg(long, short, value_name = "FILE")]
         output: Option<PathBuf>,
     },
-    /// Makes the cluster what .reg text says: groups, resources, types, networks, and every other key
+    /// Imports .reg text: groups, resources, types, networks, and every other key
     ///
     /// A backup of this cluster brings back what was deleted; the export of another cluster comes as a copy. Nodes, addresses,
     /// votes and the witness stay as they are, and nothing that runs is stopped.
     Import {
         /// The file
         file: PathBuf,
-        /// Only say what would change
+        /// Only show what would change
         #[arg(long)]
         dry_run: bool,
-        /// Delete what the keys of the file have here and not there; never an object of the cluster
+        /// In the keys of the file, also delete what the file does not contain; never an object of the cluster
         #[arg(long)]
         exact: bool,
     },
@@ -365,10 +366,10 @@ pub enum Registry {
 /// `cluster log`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Log {
-    /// Only so many of the last lines
+    /// Only this many of the last lines
     #[arg(long, value_name = "LINES", num_args = 0..=1, default_missing_value = "50")]
     pub tail: Option<u32>,
-    /// Go on with new lines as they come
+    /// Keep printing new lines
     #[arg(long, short)]
     pub follow: bool,
     /// Write the log of each node as NODE_cluster.log into this folder
@@ -385,10 +386,10 @@ pub struct Log {
 /// `cluster events`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Events {
-    /// Go on with new events as they come
+    /// Keep printing new events
     #[arg(long, short)]
     pub follow: bool,
-    /// At most so many of the last ones
+    /// At most this many of the latest events
     #[arg(long, default_value_t = 50)]
     pub limit: u32,
     /// At least of this level
@@ -440,7 +441,7 @@ pub struct Up {
     /// Port of the dashboard; 0 is any free one
     #[arg(long, default_value_t = DEFAULT_PORT)]
     pub port: u16,
-    /// Fill a node anew from the others; without a name those that are damaged. What they had is kept aside
+    /// Rebuild a node from the others; without a name, all damaged nodes. The old store is set aside
     #[arg(long, value_name = "NODE", num_args = 0..=1)]
     pub rebuild: Option<Option<String>>,
     /// The folder is a copy of another one: make a cluster of its own of it, from the newest of its stores
@@ -459,7 +460,7 @@ fn node_prefix(word: &str) -> Result<String, String> {
     if is_good {
         Ok(word.to_owned())
     } else {
-        Err("take up to 12 letters, digits and hyphens, the last one no digit".into())
+        Err("use up to 12 letters, digits and hyphens, not ending in a digit".into())
     }
 }
 
@@ -472,13 +473,13 @@ pub enum Token {
     Create {
         /// Whose it is, so that it can be revoked
         name: String,
-        /// The only kind that can be made
+        /// Read-only access, the only kind that can be created
         #[arg(long, required = true)]
         read_only: bool,
     },
-    /// The names of all that were made
+    /// Lists the names of the tokens
     List,
-    /// Lets who has it in no more
+    /// Revokes a token: clients that use it are refused
     Revoke {
         /// Its name
         name: String,
@@ -498,14 +499,14 @@ pub enum Lab {
     },
     /// Freezes all processes of a node
     Pause(Named),
-    /// Thaws them
+    /// Resumes the processes of a frozen node
     Continue(Named),
     /// Starts nodes again
     Start {
         /// Names
         #[arg(required = true)]
         nodes: Vec<String>,
-        /// Its store is damaged or lost: fill it anew from the others. What it had is kept aside
+        /// Rebuild a damaged or lost store from the other nodes. The old store is set aside
         #[arg(long)]
         rebuild: bool,
     },
@@ -524,11 +525,11 @@ pub enum Lab {
         #[arg(long, value_name = "NUMBER")]
         network: Option<u8>,
     },
-    /// Cuts the way from a node to the quorum device
+    /// Cuts the path from a node to the quorum device
     CutStorage(Named),
-    /// Makes it whole
+    /// Repairs the path from a node to the quorum device
     MendStorage(Named),
-    /// Makes one link whole, or everything: all links and storage paths whole, all nodes running
+    /// Repairs one link; without names, repairs all links and storage paths and starts all nodes
     Heal {
         /// One node
         #[arg(requires = "to")]

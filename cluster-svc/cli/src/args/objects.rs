@@ -7,9 +7,9 @@ use super::{Assign, Named};
 /// Verbs of every noun.
 #[derive(Subcommand, Debug, Clone, PartialEq)]
 pub enum Each {
-    /// One with all that is known of it
+    /// Shows one in detail
     Show(Named),
-    /// Gives it another name
+    /// Renames it
     Rename {
         /// Name or id
         name: String,
@@ -43,14 +43,14 @@ pub enum Depend {
         /// Such as `[DB] and [Storage]`; "" for none
         expression: Option<String>,
     },
-    /// It waits for one more
+    /// Adds a dependency
     AddDependency {
         /// Name or id
         name: String,
         /// The group or group set that must be online first
         provider: String,
     },
-    /// It no longer waits for that one
+    /// Removes a dependency
     RemoveDependency {
         /// Name or id
         name: String,
@@ -66,7 +66,7 @@ pub enum Network {
     List,
     /// The order in which they are used: show, or set
     Priority {
-        /// Names or ids, the first one first
+        /// Names or ids, highest priority first
         networks: Vec<String>,
     },
     /// Verbs of every noun
@@ -103,14 +103,14 @@ pub enum GroupSet {
     },
     /// Deletes it; its groups stay
     Delete(Named),
-    /// One more group
+    /// Adds a group to the set
     Add {
         /// Name or id of the set
         name: String,
         /// The group
         group: String,
     },
-    /// One group less
+    /// Removes a group from the set
     Remove {
         /// Name or id of the set
         name: String,
@@ -134,20 +134,20 @@ pub enum AffinityRule {
     Create {
         /// Its name
         name: String,
-        /// What it says of its groups
+        /// Where its groups are placed relative to each other
         #[arg(long = "type", value_enum)]
         rule_type: RuleType,
     },
     /// Deletes it; its groups stay
     Delete(Named),
-    /// One more group
+    /// Adds a group to the rule
     Add {
         /// The rule
         name: String,
         /// The group
         group: String,
     },
-    /// One group less
+    /// Removes a group from the rule
     Remove {
         /// The rule
         name: String,

@@ -12,7 +12,7 @@ pub enum Quorum {
     ///
     /// The witness is a resource that is online: a Physical Disk, a File Share Witness, or any other type with Arbitrate.
     Set(SetQuorum),
-    /// What the votes mean now: who may fail next, and what happens if
+    /// Which voters can fail next without loss of quorum, and what given failures would do
     Explain(ExplainQuorum),
     /// What a cluster of some size and quorum model survives; needs no cluster
     ///
@@ -37,10 +37,10 @@ pub struct SetQuorum {
     /// This disk alone votes: whoever owns it is the cluster
     #[arg(long, group = "model", value_name = "RESOURCE")]
     pub disk_only: Option<String>,
-    /// This resource is the witness; what it is decides on the model
+    /// Use this resource as the witness; the quorum model follows from its kind
     #[arg(long, group = "model", value_name = "RESOURCE")]
     pub resource: Option<String>,
-    /// Where on the device the quorum log lies
+    /// Path of the quorum log on the device
     #[arg(long, value_name = "FOLDER", conflicts_with = "node_majority")]
     pub path: Option<String>,
     /// Size of the quorum log in KB, as cluster.exe takes it; 1 and 4096 tell the model: nodes and witness, disk only

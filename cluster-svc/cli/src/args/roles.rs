@@ -27,7 +27,7 @@ pub enum Group {
     Delete {
         /// Name or id
         name: String,
-        /// And its resources
+        /// Also delete its resources
         #[arg(long)]
         force: bool,
     },
@@ -38,7 +38,7 @@ pub enum Group {
         /// On this node
         #[arg(long, value_name = "NODE")]
         node: Option<String>,
-        /// Although a resource is locked by its library
+        /// Even if a resource is locked by its library
         #[arg(long)]
         ignore_locked: bool,
     },
@@ -46,7 +46,7 @@ pub enum Group {
     Offline {
         /// Name or id
         name: String,
-        /// Although a resource is locked by its library
+        /// Even if a resource is locked by its library
         #[arg(long)]
         ignore_locked: bool,
     },
@@ -60,11 +60,11 @@ pub enum Group {
         /// To this node
         #[arg(long, value_name = "NODE", conflicts_with = "to")]
         node: Option<String>,
-        /// Although a resource is locked by its library
+        /// Even if a resource is locked by its library
         #[arg(long)]
         ignore_locked: bool,
     },
-    /// Gives a move up whose resources still go offline
+    /// Cancels a move while its resources are still going offline
     Cancel(Named),
     /// Preferred owners in order: show, or set
     Owners {
@@ -121,7 +121,7 @@ pub enum Resource {
     Online {
         /// Name or id
         name: String,
-        /// Although a resource is locked by its library
+        /// Even if a resource is locked by its library
         #[arg(long)]
         ignore_locked: bool,
     },
@@ -132,7 +132,7 @@ pub enum Resource {
         /// Terminate instead of asking
         #[arg(long)]
         force: bool,
-        /// Although a resource is locked by its library
+        /// Even if a resource is locked by its library
         #[arg(long)]
         ignore_locked: bool,
     },
@@ -150,14 +150,14 @@ pub enum Resource {
         /// The expression; "" for none
         expression: Option<String>,
     },
-    /// It depends on one more
+    /// Adds a dependency
     AddDependency {
         /// Name or id
         name: String,
         /// The resource that must be online first
         provider: String,
     },
-    /// It no longer depends on that one
+    /// Removes a dependency
     RemoveDependency {
         /// Name or id
         name: String,
@@ -166,21 +166,21 @@ pub enum Resource {
     },
     /// Possible owners: show
     Owners(Named),
-    /// One more node may host it
+    /// Adds a possible owner
     AddOwner {
         /// Name or id
         name: String,
         /// The node
         node: String,
     },
-    /// That node may no longer host it
+    /// Removes a possible owner
     RemoveOwner {
         /// Name or id
         name: String,
         /// The node
         node: String,
     },
-    /// Into another group, with all that hangs together with it
+    /// Moves it to another group, with all resources linked to it by dependencies
     MoveGroup {
         /// Name or id
         name: String,
@@ -189,7 +189,7 @@ pub enum Resource {
     },
     /// Keys of the nodes' own registries that follow it to its node (registry checkpoints)
     Checkpoints(Named),
-    /// One more key, or several
+    /// Adds registry checkpoints
     AddCheckpoint {
         /// Name or id
         name: String,
@@ -197,7 +197,7 @@ pub enum Resource {
         #[arg(value_name = "KEY", required = true)]
         keys: Vec<String>,
     },
-    /// One key less
+    /// Removes a registry checkpoint
     RemoveCheckpoint {
         /// Name or id
         name: String,
@@ -216,14 +216,14 @@ pub enum Restype {
     List,
     /// A project for a resource type of your own, which builds and tests itself in any folder
     New(NewType),
-    /// Makes a resource library known
+    /// Registers a resource type and its library
     Register {
         /// The exact name of the type
         name: String,
         /// The library: a .so, or a .dll for Wine
         #[arg(long, value_name = "FILE")]
         dll: String,
-        /// The name that people see
+        /// The display name
         #[arg(long, value_name = "NAME")]
         display: Option<String>,
         /// Between LooksAlive polls, ms
@@ -233,9 +233,9 @@ pub enum Restype {
         #[arg(long, value_name = "MS")]
         is_alive: Option<u32>,
     },
-    /// Loads a library that was built anew, node by node: groups that run in the old version move, or restart where they are
+    /// Loads a rebuilt library, node by node: groups that run in the old version move, or restart in place
     Reload(Named),
-    /// Forgets a type that no resource uses
+    /// Unregisters a type that no resource uses
     Unregister(Named),
     /// Verbs of every noun
     #[command(flatten)]

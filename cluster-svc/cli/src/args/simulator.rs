@@ -13,7 +13,7 @@ pub const MOST_STORMS: u64 = 1_000_000;
 pub enum Scenario {
     /// Plays scenario files in the simulator and compares their logs; with --real plays them with real processes
     ///
-    /// Exit code 0: all went as they say; 1: one went otherwise; 2: one cannot be read, understood or played.
+    /// Exit code 0: all passed; 1: one failed; 2: one cannot be read, understood or played.
     Run(Run),
     /// Reads scenario files without playing them
     Check {
@@ -37,7 +37,7 @@ pub struct Run {
     /// Write a page with a timeline of each scenario to this file
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// Write the log that is into each file whose story goes as it says
+    /// Write the actual log into each file whose expectations are met
     #[arg(long, conflicts_with = "real")]
     pub update: bool,
     /// Print the log of each story below its verdict
@@ -64,7 +64,7 @@ pub struct Sim {
     /// How many storms, with seeds one after the other
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=MOST_STORMS))]
     pub count: u64,
-    /// What the storms try hard: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks,
+    /// What the storms concentrate on: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks,
     /// stopping, losing
     #[arg(long, default_value_t = Kind::Any)]
     pub kind: Kind,
@@ -104,7 +104,7 @@ pub struct Sweep {
     /// Also every pair of faults, at once
     #[arg(long)]
     pub pairs: bool,
-    /// What chance is drawn from
+    /// Seed of the random number generator
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
 }
@@ -130,7 +130,7 @@ pub struct Availability {
     /// Virtual seconds between two failures of a node, and to its repair
     #[arg(long, num_args = 2, value_names = ["MTBF", "MTTR"], default_values_t = [1_200, 120])]
     pub node: Vec<u64>,
-    /// Virtual seconds between two failures of the wire between two nodes, and to its repair
+    /// Virtual seconds between two failures of the link between two nodes, and to its repair
     #[arg(long, num_args = 2, value_names = ["MTBF", "MTTR"], default_values_t = [3_600, 60])]
     pub link: Vec<u64>,
     /// Virtual seconds between two failures of the quorum device, and to its repair

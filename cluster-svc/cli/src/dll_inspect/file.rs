@@ -45,10 +45,10 @@ pub(super) fn read(path: &Path, bytes: &[u8]) -> Result<Library, String> {
         Ok(object::FileKind::Elf64) => elf(path, bytes),
         Ok(object::FileKind::Pe64) => pe(bytes),
         Ok(object::FileKind::Elf32 | object::FileKind::Pe32) => {
-            Err("a library of 32 bits; only those of 64 bits can be used".into())
+            Err("a 32-bit library; only 64-bit libraries can be used".into())
         }
-        Ok(other) => Err(format!("no library of resource types, but {other:?}")),
-        Err(_) => Err("no library at all: it has the header of none that is known".into()),
+        Ok(other) => Err(format!("not a resource library, but {other:?}")),
+        Err(_) => Err("not a library: its file header is not recognized".into()),
     }
 }
 

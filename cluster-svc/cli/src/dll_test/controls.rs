@@ -38,12 +38,12 @@ pub(super) const ALL: &[Case] = &[
     },
     Case {
         name: "malformed lists",
-        about: "a list that is none is refused and changes nothing (04.2)",
+        about: "a malformed list is refused and changes nothing (04.2)",
         run: malformed,
     },
     Case {
         name: "codes while online",
-        about: "control codes come at any time but beside each other (01.3)",
+        about: "control codes come at any time, but never concurrently (01.3)",
         run: online,
     },
     Case { name: "notifications", about: "internal codes are taken without harm (01.8)", run: notifications },
@@ -86,7 +86,7 @@ fn unknown(bench: &mut Bench) -> Outcome {
     }
     let answer = stand.probe(id, CODE_OF_NOBODY, &[1, 2, 3], 16)?;
     if answer.code == ERROR_SUCCESS || answer.has_overrun {
-        return Err(format!("ResourceControl answers a code of nobody with {}", code_name(answer.code)));
+        return Err(format!("ResourceControl answers an undefined code with {}", code_name(answer.code)));
     }
     for code in
         [CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, CLUSCTL_RESOURCE_UPGRADE_DLL, CLUSCTL_RESOURCE_GET_NETWORK_NAME]
@@ -248,7 +248,7 @@ fn type_codes(bench: &mut Bench) -> Outcome {
         (Some(of_type), Some(of_resource)) => Err(format!(
             "the type says that its resources have the properties {of_type:?}, the resource has {of_resource:?}"
         )),
-        (None, _) | (_, None) => Ok("nothing was said of formats, or by one of both only".into()),
+        (None, _) | (_, None) => Ok("formats were not reported by both the type and the resource".into()),
     }
 }
 

@@ -25,7 +25,7 @@ pub(super) const ALL: &[Case] = &[
     },
     Case {
         name: "device of a dead node",
-        about: "what a node that died has defended can be won (07.4)",
+        about: "another node can win the device after its owner dies (07.4)",
         run: dead_owner,
     },
 ];
@@ -72,7 +72,7 @@ fn one_owner(bench: &mut Bench) -> Outcome {
         return not_capable(bench, here, id);
     }
     let mut there = opened(bench, id)?;
-    must(&mut here, id, EntryPoint::Arbitrate, "Arbitrate for a device that nobody has")?;
+    must(&mut here, id, EntryPoint::Arbitrate, "Arbitrate for a device without an owner")?;
     if ask(&mut there, id, EntryPoint::Arbitrate)? == ERROR_SUCCESS {
         return Err("Arbitrate succeeded on a second node while the first one defends the device".into());
     }
@@ -98,7 +98,7 @@ fn dead_owner(bench: &mut Bench) -> Outcome {
     if !is_capable(&mut here, id)? {
         return not_capable(bench, here, id);
     }
-    must(&mut here, id, EntryPoint::Arbitrate, "Arbitrate for a device that nobody has")?;
+    must(&mut here, id, EntryPoint::Arbitrate, "Arbitrate for a device without an owner")?;
     here.kill();
     let mut there = opened(bench, id)?;
     must(&mut there, id, EntryPoint::Arbitrate, "Arbitrate after the owner died")?;

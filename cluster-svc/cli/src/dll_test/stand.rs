@@ -110,7 +110,7 @@ impl Stand {
         let mut command = match world {
             Some(world) => world.monitor(),
             None => {
-                let own = cluster_node::own_executable().map_err(cannot("the own executable cannot be found"))?;
+                let own = cluster_node::own_executable().map_err(cannot("this program's executable cannot be found"))?;
                 let mut command = Command::new(own);
                 command.arg("monitor");
                 command
@@ -322,7 +322,7 @@ impl Stand {
     fn hear(&mut self) -> Result<Option<FromMonitor>, String> {
         match self.inbox.recv_timeout(PATIENCE) {
             Ok(message) => self.note(message),
-            Err(RecvTimeoutError::Timeout) => Err(format!("nothing came of it within {} s", PATIENCE.as_secs())),
+            Err(RecvTimeoutError::Timeout) => Err(format!("no result within {} s", PATIENCE.as_secs())),
             Err(RecvTimeoutError::Disconnected) => Err(self.ended()),
         }
     }

@@ -68,7 +68,7 @@ const fn row(noun: &'static str, option: &'static str, meaning: Meaning) -> Row 
 
 const NO_ADMIN_EXTENSIONS: &str = "There are no administration extensions here.";
 const NO_CRYPTO: &str =
-    "Crypto checkpoints keep keys of a cryptographic service that exists on Windows only. Take a registry checkpoint.";
+    "Crypto checkpoints keep keys of a cryptographic service that exists on Windows only. Use a registry checkpoint.";
 const NO_FORMING: &str = "Clusters are formed by `cluster up --nodes N --dir DIR` or `cluster-svc run --form`.";
 
 /// How long cluster.exe waits for a move when nothing is said, in seconds.

@@ -77,7 +77,7 @@ fn a_table_that_a_person_can_read() {
               Reached: the orders in which it still ran before the last failure. Survived: those in which it runs after it.
               Share: how many of the reached ones it survives.
               At the same moment: every set is tried, each from the whole cluster.
-              The network in two: every way to part the nodes. Left is the smaller side, of equal ones that of node 1.
+              The network in two: every way to split the nodes. Left is the smaller side, of equal ones that of node 1.
               The numbers say in how many of the splits which side goes on. It is never both.
         "#]],
     );
@@ -129,7 +129,7 @@ fn a_table_that_a_person_can_read() {
               Share: how many of the reached ones it survives.
               At the same moment: every set is tried, each from the whole cluster.
               In both, the witness is won by those who are left, unless it has failed itself.
-              The network in two: every way to part the nodes. Left is the smaller side, of equal ones that of node 1.
+              The network in two: every way to split the nodes. Left is the smaller side, of equal ones that of node 1.
               The numbers say in how many of the splits which side goes on. It is never both.
         "#]],
     );
@@ -173,7 +173,7 @@ fn a_table_that_a_person_can_read() {
               Share: how many of the reached ones it survives.
               At the same moment: every set is tried, each from the whole cluster.
               In both, the witness is won by those who are left, unless it has failed itself.
-              The network in two: every way to part the nodes. Left is the smaller side, of equal ones that of node 1.
+              The network in two: every way to split the nodes. Left is the smaller side, of equal ones that of node 1.
               The numbers say in how many of the splits which side goes on. It is never both.
         "#]],
     );
@@ -188,7 +188,7 @@ fn a_table_that_a_person_can_read() {
           No vote may be lost at this moment.
 
         How to read this
-          With one node there is nobody who could go on after it.
+          With one node, there is no other to take over.
     "#]],
     );
 }

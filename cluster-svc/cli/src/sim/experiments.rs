@@ -166,5 +166,5 @@ fn read(path: &Path) -> Result<String, Trouble> {
     let mut bytes = Vec::new();
     let limit = SCENARIO_BYTES as u64 + 1;
     file.take(limit).read_to_end(&mut bytes).map_err(|error| trouble(error.to_string()))?;
-    String::from_utf8(bytes).map_err(|_| trouble("this is no UTF-8 text".to_owned()))
+    String::from_utf8(bytes).map_err(|_| trouble("this is not UTF-8 text".to_owned()))
 }

@@ -114,7 +114,7 @@ impl Lines {
         }
         Err(match serde_json::from_str::<RefusalBody>(&text) {
             Ok(RefusalBody { error }) => error.into(),
-            Err(_) => Refusal::new(code::ERROR_INVALID_DATA, format!("the answer is none: {text}")).into(),
+            Err(_) => Refusal::new(code::ERROR_INVALID_DATA, format!("invalid answer: {text}")).into(),
         })
     }
 }

@@ -129,11 +129,11 @@ struct Cast {
 impl Real {
     fn new(options: &RealOptions) -> Result<Real, String> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|error| format!("the system gives no event loop: {error}"))?;
+        let runtime = runtime.map_err(|error| format!("cannot create an event loop: {error}"))?;
         let (told, interrupt) = watch::channel(false);
         let hears = |kind| {
             let _inside = runtime.enter();
-            signal(kind).map_err(|error| format!("signals cannot be heard: {error}"))
+            signal(kind).map_err(|error| format!("cannot install signal handlers: {error}"))
         };
         let (mut one, mut other) = (hears(SignalKind::interrupt())?, hears(SignalKind::terminate())?);
         runtime.spawn(async move {
@@ -174,7 +174,7 @@ impl Real {
         let done = self.runtime.block_on(async {
             tokio::select! {
                 biased;
-                _ = interrupt.wait_for(|is_told| *is_told) => Err("it was broken off by a signal".to_owned()),
+                _ = interrupt.wait_for(|is_told| *is_told) => Err("it was aborted by a signal".to_owned()),
                 done = work(cast) => done,
             }
         })?;
@@ -216,7 +216,7 @@ impl Real {
         let mut interrupt = self.interrupt.clone();
         self.runtime.block_on(async {
             tokio::select! {
-                _ = interrupt.wait_for(|is_told| *is_told) => Err("it was broken off by a signal".to_owned()),
+                _ = interrupt.wait_for(|is_told| *is_told) => Err("it was aborted by a signal".to_owned()),
                 started = lab.start() => started.map(drop).map_err(|error| error.to_string()),
             }
         })?;
