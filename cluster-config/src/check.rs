@@ -15,7 +15,7 @@ use crate::document::{Document, Group};
 use crate::setting::Settings;
 use crate::{NODE_IDS, made_id};
 
-/// Something of a document that cannot be.
+/// A part of a document that is invalid or cannot be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// Where: `resource 'Web IP'`.

@@ -7,29 +7,23 @@ use serde::{Deserialize, Serialize};
 
 use crate::setting::Settings;
 
-/// A configuration. Objects of a kind stand in the order of their names.
+/// A cluster configuration. Objects of each kind are sorted by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Document {
-    /// The cluster itself.
     #[serde(skip_serializing_if = "is_default")]
     pub cluster: Cluster,
     /// How votes are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quorum: Option<Quorum>,
-    /// Its nodes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<Plain>,
-    /// Its networks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub networks: Vec<Plain>,
-    /// Its resource types.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub resource_types: Vec<ResourceType>,
-    /// Its group sets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub group_sets: Vec<GroupSet>,
-    /// Its affinity rules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub affinity_rules: Vec<AffinityRule>,
     /// Its groups, with their resources.
@@ -41,7 +35,6 @@ pub struct Document {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Cluster {
-    /// Its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     /// Common properties.
@@ -68,7 +61,6 @@ pub struct Quorum {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plain {
-    /// Its name.
     pub name: String,
     /// Common properties.
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
@@ -82,9 +74,8 @@ pub struct Plain {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResourceType {
-    /// Its name.
     pub name: String,
-    /// The name that people see, when it is another one.
+    /// The display name, when it differs from the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub display_name: Option<String>,
     /// Its library. [`SIMULATED`](crate::SIMULATED) stands for whatever library the cluster has for this type, and for a
@@ -103,9 +94,7 @@ pub struct ResourceType {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GroupSet {
-    /// Its name.
     pub name: String,
-    /// Its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
     /// The groups and group sets that its groups depend on.
@@ -120,12 +109,10 @@ pub struct GroupSet {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AffinityRule {
-    /// Its name.
     pub name: String,
     /// `SameFaultDomain`, `SameNode`, `DifferentFaultDomain` or `DifferentNode`.
     #[serde(rename = "type")]
     pub rule_type: String,
-    /// Its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
 }
@@ -134,12 +121,11 @@ pub struct AffinityRule {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Group {
-    /// Its name.
     pub name: String,
     /// CLUSGROUP_TYPE, when it is none of the ordinary ones: 1 is the group of the cluster itself, 2 that of unused disks.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub group_type: Option<u32>,
-    /// Nodes, the most wanted one first.
+    /// Nodes in order of preference.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preferred_owners: Option<Vec<String>>,
     /// The groups and group sets that it waits for.
@@ -151,7 +137,6 @@ pub struct Group {
     /// Private properties.
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
     pub parameters: Settings,
-    /// Its resources.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub resources: Vec<Resource>,
 }
@@ -160,9 +145,7 @@ pub struct Group {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Resource {
-    /// Its name.
     pub name: String,
-    /// Its type.
     #[serde(rename = "type")]
     pub type_name: String,
     /// `[Web IP] and ([Disk 1] or [Disk 2])`.

@@ -11,12 +11,12 @@ const MOST: usize = 1_000;
 /// Names that one finding lists.
 const MOST_NAMES: usize = 12;
 
-/// What became of something.
+/// How an import treated something that it could not take over unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum Mark {
     /// The source does not say it, or says it in a way that is not documented.
     Guessed,
-    /// Nothing here can host it; it is played.
+    /// It cannot run here, and is simulated.
     Simulated,
     /// It has another name here.
     Renamed,
@@ -26,10 +26,9 @@ pub enum Mark {
     LeftOut,
 }
 
-/// One finding.
+/// One thing that an import guessed, simulated, renamed or left out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// What became of it.
     pub mark: Mark,
     /// Which thing: `resource 'Web IP'`.
     pub what: String,
@@ -37,7 +36,7 @@ pub struct Finding {
     pub why: String,
 }
 
-/// All of them, in the order in which they were made.
+/// The findings of an import, in the order in which they were made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Findings {
     /// One by one, as many as are kept.
@@ -47,7 +46,7 @@ pub struct Findings {
 }
 
 impl Mark {
-    /// The word for it.
+    /// The label that reports show.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -61,7 +60,7 @@ impl Mark {
 }
 
 impl Findings {
-    /// One more.
+    /// Records a finding.
     pub fn add(&mut self, mark: Mark, what: impl Into<String>, why: impl Into<String>) {
         if self.rows.len() < MOST {
             self.rows.push(Finding { mark, what: what.into(), why: why.into() });
@@ -70,7 +69,7 @@ impl Findings {
         }
     }
 
-    /// Those of one kind.
+    /// The findings with this mark.
     pub fn of(&self, mark: Mark) -> impl Iterator<Item = &Finding> {
         self.rows.iter().filter(move |row| row.mark == mark)
     }

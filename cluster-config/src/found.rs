@@ -24,7 +24,7 @@ const LIFE: u64 = 1;
 /// The cluster that a document describes.
 ///
 /// # Errors
-/// What of the document cannot be, all of it.
+/// Every part of the document that cannot be applied.
 pub fn cluster_of(document: &Document) -> Result<ClusterState, Vec<Problem>> {
     let problems = document.problems();
     if !problems.is_empty() {

@@ -44,8 +44,8 @@ pub use plan::{Difference, Plan, Step, difference, plan};
 pub use setting::{Setting, Settings};
 pub use text::{Format, Unreadable};
 
-/// The library of a resource type that stands for any: that of the cluster, when it has the type, and otherwise none, so that
-/// resources of the type are played.
+/// A placeholder for the library of a resource type: the cluster's own library is used if it has the type; otherwise
+/// resources of the type are simulated.
 pub const SIMULATED: &str = "simulated.dll";
 
 /// Common properties that name a node by its number. In a document it is the name of the node.

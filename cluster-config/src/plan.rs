@@ -28,28 +28,27 @@ use crate::check::Problem;
 use crate::document::{Document, Quorum};
 use crate::trial::Trial;
 
-/// What is to be done, and what cannot be.
+/// The changes that make a cluster match a document, and what prevents them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// How the cluster differs from the document, as people read it.
     pub differences: Vec<Difference>,
-    /// The orders, to be carried out together: all or none.
+    /// To be applied atomically: all or none.
     pub commands: Vec<Command>,
     /// What of the document has no place in this cluster: nodes that are not here. Everything else can be done without it.
     pub left: Vec<Problem>,
-    /// What cannot be done. Nothing should be done before that is seen to.
+    /// What cannot be done. The plan should not be applied until these are fixed.
     pub problems: Vec<Problem>,
-    /// What has to wait until the orders have had their effect. Another plan does it then.
+    /// What has to wait until the commands have taken effect. A later plan does it.
     pub later: Vec<String>,
-    /// The quorum to choose in the end. Whether a resource can be the witness is known by its library alone, so this is no order
-    /// of the plan, but one for the way in that asks it.
+    /// The quorum to set last. Only a resource's library knows whether it can be the witness, so this is not among the
+    /// commands: the caller sets it through the API, which asks the library.
     pub quorum: Option<Quorum>,
 }
 
 /// One object that is not as the document says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Difference {
-    /// What is done about it.
     pub step: Step,
     /// Which one: `group 'Web'`.
     pub what: String,
@@ -60,16 +59,13 @@ pub struct Difference {
 /// What is done about a difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Step {
-    /// It is made.
     Create,
-    /// It is changed.
     Change,
-    /// It is deleted.
     Delete,
 }
 
 impl Step {
-    /// The sign in front of it, as in every list of differences.
+    /// The sign that precedes it in a diff.
     #[must_use]
     pub fn sign(self) -> char {
         match self {
@@ -114,7 +110,7 @@ pub fn difference(state: &ClusterState, document: &Document, exact: bool) -> Vec
     plan(state, document, exact).differences
 }
 
-/// What makes a cluster as a document says. Nothing changes by this.
+/// Plans the changes that make a cluster match a document. Changes nothing.
 #[must_use]
 pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     let mut problems = document.problems();

@@ -19,7 +19,7 @@ const BYTES: &str = "bytes";
 /// Values by name, in the order of their names.
 pub type Settings = BTreeMap<String, Setting>;
 
-/// A value.
+/// The value of a property, as a document writes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Setting {
     /// A number: REG_DWORD, or what the property is.
@@ -30,14 +30,12 @@ pub enum Setting {
     List(Vec<String>),
     /// A value of another type, as one line of text.
     Typed {
-        /// The type.
         kind: ValueType,
         /// As [`Value::parse`] reads it.
         text: String,
     },
     /// A value of any type, byte by byte.
     Bytes {
-        /// The type.
         kind: ValueType,
         /// The bytes in hexadecimal.
         text: String,
@@ -62,7 +60,7 @@ impl Setting {
         })
     }
 
-    /// The same for a property whose type everybody knows: a 64-bit number is a number like any other.
+    /// Like [`Setting::of`], for a property of known type: a 64-bit number is written as a plain number.
     #[must_use]
     pub fn of_property(value: &Value, kind: ValueType) -> Setting {
         let number = value.as_qword().filter(|number| kind == ValueType::QWORD && i64::try_from(*number).is_ok());

@@ -20,7 +20,7 @@ pub enum Format {
     Json,
 }
 
-/// A text that is no document.
+/// Why a text cannot be parsed as a document.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Unreadable(pub String);

@@ -131,10 +131,7 @@ fn names_of_keys_and_values_are_renamed_and_binary_values_go() {
         resource.keys.iter().map(|(path, settings)| (path.as_str(), settings.keys().collect::<Vec<_>>())).collect();
     assert_eq!(keys, [("Peers\\NODE2", vec![&"NODE1".to_owned()])]);
     let told = imported.findings.to_string();
-    assert!(
-        told.contains("resource 'a': Cache: binary values") && told.contains("key 'Peers\\NODE2': Blob"),
-        "{told}"
-    );
+    assert!(told.contains("resource 'a': Cache: binary values") && told.contains("key 'Peers\\NODE2': Blob"), "{told}");
 }
 
 #[test]

@@ -15,7 +15,7 @@ pub enum Language {
     Rust,
     /// With the header `resapi.h`.
     C,
-    /// The same.
+    /// With the header `resapi.h`, as for C.
     Cpp,
 }
 
@@ -24,7 +24,6 @@ pub enum Language {
 pub struct File {
     /// From the folder of the project, with slashes.
     pub path: String,
-    /// What is in it.
     pub text: String,
 }
 

@@ -140,7 +140,11 @@ fn circles(group: &mut Group, findings: &mut Findings) {
         let Some(text) = group.resources[at].depends_on.clone() else { continue };
         let Ok(mut fit) = expression(group, &text) else {
             group.resources[at].depends_on = None;
-            findings.add(Mark::LeftOut, format!("what '{}' depends on", names[at]), format!("'{text}' is not a valid expression"));
+            findings.add(
+                Mark::LeftOut,
+                format!("what '{}' depends on", names[at]),
+                format!("'{text}' is not a valid expression"),
+            );
             continue;
         };
         for provider in fit.clone().providers() {
@@ -148,7 +152,9 @@ fn circles(group: &mut Group, findings: &mut Findings) {
             let alone = Expression::default().with(provider);
             let why = match name(provider) {
                 None => "that is in another group",
-                Some(_) if dependency::check_shape(Guid(number), &alone, &all).is_err() => "that would be a circular dependency",
+                Some(_) if dependency::check_shape(Guid(number), &alone, &all).is_err() => {
+                    "that would be a circular dependency"
+                }
                 Some(_) => continue,
             };
             let shown = name(provider).unwrap_or_else(|| "another resource".to_owned());
@@ -192,7 +198,11 @@ fn groups_that_wait(document: &mut Document, findings: &mut Findings) {
         list.retain(|provider| {
             let closes = reaches(&edges, &fold(provider), &dependent);
             if closes {
-                findings.add(Mark::LeftOut, format!("that '{name}' waits for '{provider}'"), "that would be a circular dependency");
+                findings.add(
+                    Mark::LeftOut,
+                    format!("that '{name}' waits for '{provider}'"),
+                    "that would be a circular dependency",
+                );
             } else {
                 edges.entry(dependent.clone()).or_default().insert(fold(provider));
             }

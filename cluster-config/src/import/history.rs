@@ -34,7 +34,7 @@ pub(super) const ARBITRATED: &str = "arbitrated by ";
 pub(super) const VOTES: &str = "votes";
 pub(super) const WITNESS: &str = "witness";
 
-/// Something that happened.
+/// A state change that a cluster log records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Event {
     /// When, in ms since 1970-01-01 UTC.
@@ -42,7 +42,6 @@ pub struct Event {
     pub at: Time,
     /// The node that wrote it down, if its log says which that is.
     pub node: Option<String>,
-    /// What it was.
     #[serde(flatten)]
     pub what: What,
     /// The line that says it, without its time.
@@ -66,7 +65,6 @@ pub struct What {
     /// What changed: a node, a group, a resource, or the cluster's quorum.
     #[serde(serialize_with = "word")]
     pub kind: Kind,
-    /// Its name.
     pub name: String,
     /// What it was, when the log says it.
     pub from: Option<String>,

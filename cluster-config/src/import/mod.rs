@@ -52,19 +52,17 @@ use gathered::Gathered;
 /// Largest file that is read, in bytes: the log of a busy week.
 pub const MOST_BYTES: usize = 512 << 20;
 
-/// A file.
+/// A file to import.
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'a> {
-    /// What people call it.
+    /// The name used in messages.
     pub name: &'a str,
-    /// What is in it.
     pub bytes: &'a [u8],
 }
 
-/// What came of reading files.
+/// The result of an import.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Imported {
-    /// The configuration.
     pub document: Document,
     /// What happened there, in order. Only cluster logs have it.
     pub history: Vec<Event>,
@@ -72,7 +70,7 @@ pub struct Imported {
     pub remarks: Vec<Remark>,
     /// What things were when the logs were written, as far as their tables say it: states, and for groups their owners.
     pub state: Vec<What>,
-    /// What was guessed, played, renamed and left out.
+    /// What was guessed, simulated, renamed and left out.
     pub findings: Findings,
 }
 

@@ -15,7 +15,7 @@ use crate::findings::Mark;
 const PLAYED: &str = " (simulated)";
 
 impl Imported {
-    /// Leaves what can be applied to a running cluster with these nodes.
+    /// Reduces the import to what can be applied to a running cluster with these nodes.
     pub fn settle_in(&mut self, nodes: &[String]) {
         let document = std::mem::take(&mut self.document);
         let pairs = pairs(&document, nodes);

@@ -2,10 +2,9 @@
 //!
 //! `docs/parity.md` is made from this table, and the examples of the help pages come from it as well.
 
-/// A cmdlet, and what stands for it.
+/// A PowerShell cmdlet and its equivalent here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cmdlet {
-    /// Its name.
     pub name: &'static str,
     /// Command lines that do the same, one after the other, without the program's name; empty when there are none.
     pub lines: &'static [&'static str],

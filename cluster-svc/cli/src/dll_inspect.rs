@@ -117,8 +117,7 @@ fn problems(library: &Library, looked: Option<&Result<Inspected, String>>) -> Ve
         Some(Err(why)) => problems.push(why.clone()),
         Some(Ok(inspected)) => {
             if inspected.types.is_empty() {
-                problems
-                    .push("it accepts none of the resource type names found in it; name one with --type".into());
+                problems.push("it accepts none of the resource type names found in it; name one with --type".into());
             }
             for of in &inspected.types {
                 problems.extend(of.table_fault.iter().map(|fault| format!("type '{}': {fault}", of.name)));

@@ -142,11 +142,8 @@ fn show(lab: &Value) -> String {
     let links = if cut.is_empty() { "No link is cut.".to_owned() } else { format!("Cut: {}.", cut.join(", ")) };
     let is_off = |node: &Value| node["StorageCut"].as_bool() == Some(true);
     let off: Vec<String> = items("Nodes").iter().filter(|n| is_off(n)).map(|n| output::shown(&n["Name"])).collect();
-    let storage = if off.is_empty() {
-        String::new()
-    } else {
-        format!("Cut off from the quorum device: {}.\n", off.join(", "))
-    };
+    let storage =
+        if off.is_empty() { String::new() } else { format!("Cut off from the quorum device: {}.\n", off.join(", ")) };
     let troubled = |node: &Value| Some((output::shown(&node["Name"]), node["Trouble"].as_str()?.to_owned()));
     let advice = |node: &Value, name: &str| match node["NeedsRebuild"].as_bool() {
         Some(true) => format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild"),

@@ -117,8 +117,9 @@ async fn arrive(session: &Session, name: &str, wanted: &str) -> Result<(), Troub
             return Ok(());
         }
         if Instant::now() >= end {
-            let message =
-                format!("it was accepted, but '{name}' is not {wanted} after {seconds} seconds ({state}); the operation continues");
+            let message = format!(
+                "it was accepted, but '{name}' is not {wanted} after {seconds} seconds ({state}); the operation continues"
+            );
             return Err(Trouble::Unreached { code: IO_PENDING, message });
         }
         tokio::time::sleep(LOOK_AGAIN).await;

@@ -35,9 +35,7 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, aside: &mut
     let first = options.seed.unwrap_or_else(drawn_seed);
     let Some(last) = first.checked_add(options.count - 1) else {
         let most = u64::MAX - first + 1;
-        return Err(Trouble::Argument(format!(
-            "after seed {first} there are only {most} seeds; use a smaller --seed"
-        )));
+        return Err(Trouble::Argument(format!("after seed {first} there are only {most} seeds; use a smaller --seed")));
     };
     let mut bar = Bar::new(options.count, "storms");
     let (mut failed, mut node_ms, mut spent) = (0_u64, 0_u64, Duration::ZERO);

@@ -13,15 +13,15 @@ pub(super) enum Trouble {
     /// The cluster refused it. Nothing was changed.
     #[error("{} (code {} {})", .0.message, .0.code, .0.name)]
     Refused(RefusalView),
-    /// Nobody can say what became of a change.
+    /// The outcome of a change is unknown: it may have taken effect.
     #[error("{} Check with: {look} (code {} {})", .error.message, .error.code, .error.name)]
     Unknown {
         /// As the cluster has it, or would.
         error: RefusalView,
-        /// The command that shows how things stand.
+        /// The command that shows the current state.
         look: &'static str,
     },
-    /// It was accepted, but did not come to what was asked for.
+    /// It was accepted, but the requested state was not reached.
     #[error("{message} (code {code} {})", cluster_doors::api::refused::code_name(*code))]
     Unreached {
         /// Win32 code.
@@ -32,31 +32,20 @@ pub(super) enum Trouble {
     /// The cluster is another user's.
     #[error("{0}.")]
     Denied(String),
-    /// Nobody is there.
+    /// Nothing answers at the address.
     #[error("nothing answers at {url} ({why}). Start a cluster with `cluster demo`, or name one with --cluster URL.")]
     NoAnswer {
-        /// Where.
         url: String,
         /// What the system says.
         why: String,
     },
-    /// Whoever is there is no cluster.
+    /// Something answers, but not like a cluster.
     #[error("{url} did not answer like a cluster: {what}. Is it the right address?")]
-    Strange {
-        /// Where.
-        url: String,
-        /// What.
-        what: String,
-    },
-    /// A file.
+    Strange { url: String, what: String },
+    /// A file cannot be read, written or used.
     #[error("{}: {why}", path.display())]
-    File {
-        /// Which one.
-        path: PathBuf,
-        /// What is wrong with it.
-        why: String,
-    },
-    /// An argument that cannot be meant.
+    File { path: PathBuf, why: String },
+    /// An invalid argument.
     #[error("{0}")]
     Argument(String),
     /// Standard output is closed: whoever read it has seen enough.

@@ -36,11 +36,7 @@ pub(super) const ALL: &[Case] = &[
         about: "codes for the type, and the formats of its resources (01.8, 04.4)",
         run: type_codes,
     },
-    Case {
-        name: "malformed lists",
-        about: "a malformed list is refused and changes nothing (04.2)",
-        run: malformed,
-    },
+    Case { name: "malformed lists", about: "a malformed list is refused and changes nothing (04.2)", run: malformed },
     Case {
         name: "codes while online",
         about: "control codes come at any time, but never concurrently (01.3)",

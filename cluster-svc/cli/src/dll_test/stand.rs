@@ -110,7 +110,8 @@ impl Stand {
         let mut command = match world {
             Some(world) => world.monitor(),
             None => {
-                let own = cluster_node::own_executable().map_err(cannot("this program's executable cannot be found"))?;
+                let own =
+                    cluster_node::own_executable().map_err(cannot("this program's executable cannot be found"))?;
                 let mut command = Command::new(own);
                 command.arg("monitor");
                 command

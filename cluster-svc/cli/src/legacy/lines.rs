@@ -1,7 +1,7 @@
 //! The command lines that scripts for cluster.exe are made of, in the order of a script that sets up, uses and deletes a group; what
 //! each becomes in the present syntax, and how near that is to the real tool.
 
-/// How a line does here.
+/// How closely a command line behaves as it does with cluster.exe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compatibility {
     /// It does the same, waits as long, and prints the columns of the real tool where it has any; it is also refused where the real
@@ -18,7 +18,6 @@ pub struct OldLine {
     pub line: &'static str,
     /// The same in the present syntax, or the sentence with which it is refused.
     pub present: &'static str,
-    /// How it does here.
     pub standing: Compatibility,
 }
 
