@@ -15,7 +15,7 @@ use crate::document::{Document, Group};
 use crate::setting::Settings;
 use crate::{NODE_IDS, made_id};
 
-/// Something of a document that cannot be.
+/// A part of a document that is invalid or cannot be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// Where: `resource 'Web IP'`.
@@ -56,7 +56,7 @@ impl Document {
                 checker.add(
                     Kind::AffinityRule,
                     &rule.name,
-                    format!("'{}' is no type; take one of {known}", rule.rule_type),
+                    format!("'{}' is not a rule type; use one of {known}", rule.rule_type),
                 );
             }
         }
@@ -106,7 +106,7 @@ impl Checker {
         for (name, setting) in properties {
             let mut wrong = |why: String| self.problems.push(Problem { what: what.to_owned(), why });
             if !seen.insert(fold(name)) {
-                wrong(format!("'{name}' stands there twice"));
+                wrong(format!("'{name}' is listed twice"));
             }
             let known = match property::check(kind, name, None) {
                 Ok(known) => known,

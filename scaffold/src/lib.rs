@@ -15,7 +15,7 @@ pub enum Language {
     Rust,
     /// With the header `resapi.h`.
     C,
-    /// The same.
+    /// With the header `resapi.h`, as for C.
     Cpp,
 }
 
@@ -24,7 +24,6 @@ pub enum Language {
 pub struct File {
     /// From the folder of the project, with slashes.
     pub path: String,
-    /// What is in it.
     pub text: String,
 }
 
@@ -54,7 +53,7 @@ impl Names {
         let is_known = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, ' ' | '-' | '_');
         if display.is_empty() || display.len() > NAME_CHARS || !display.chars().all(is_known) {
             return Err(format!(
-                "{display:?} cannot name a project: take 1 to {NAME_CHARS} letters, digits, blanks, hyphens and underscores"
+                "{display:?} cannot name a project: use 1 to {NAME_CHARS} letters, digits, blanks, hyphens and underscores"
             ));
         }
         if !display.starts_with(|sign: char| sign.is_ascii_alphabetic()) {
@@ -63,7 +62,7 @@ impl Names {
         let words: Vec<String> = split(display);
         let package = words.join("-");
         if RESERVED.contains(&package.as_str()) {
-            return Err(format!("{display:?} means something else already: choose another name"));
+            return Err(format!("{display:?} is a reserved name: choose another name"));
         }
         let ident = words.iter().map(|word| capital(word)).collect();
         Ok(Names { display: display.to_owned(), file: words.join("_"), package, ident })

@@ -2,10 +2,9 @@
 //!
 //! `docs/parity.md` is made from this table, and the examples of the help pages come from it as well.
 
-/// A cmdlet, and what stands for it.
+/// A PowerShell cmdlet and its equivalent here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cmdlet {
-    /// Its name.
     pub name: &'static str,
     /// Command lines that do the same, one after the other, without the program's name; empty when there are none.
     pub lines: &'static [&'static str],
@@ -60,7 +59,7 @@ pub const TABLE: &[Cmdlet] = &[
     none("Add-ClusterVirtualMachineRole", NO_HYPER_V),
     partly("Add-ClusteriSCSITargetServerRole", &["group create Role", "resource create \"Role Resource\" --group Role --type \"iSCSI Target Server\"", "group online Role --wait"], "the target server is simulated"),
     none("Add-WorkgroupClusterNode", NO_ACCOUNTS),
-    none("Block-ClusterAccess", "who has no token is not let in; `cluster token revoke NAME` takes one back"),
+    none("Block-ClusterAccess", "clients without a token are refused; `cluster token revoke NAME` revokes one"),
     none("Clear-ClusterDiskReservation", "a reservation ends with the node that holds it, because the disk is a folder"),
     none("Clear-ClusterNode", "everything that a node knows is in its folder: delete that"),
     none("Disable-AccelNetManagement", NO_AZURE),
@@ -81,7 +80,7 @@ pub const TABLE: &[Cmdlet] = &[
     full("Get-ClusterDiagnosticInfo", &["log --destination diagnostics", "export diagnostics/cluster.toml"]),
     none("Get-ClusterExcludedAdapter", NO_ADAPTERS),
     partly("Get-ClusterFaultDomain", &["node properties \"*\" FaultDomain"], "a domain is there as long as a node is in it"),
-    partly("Get-ClusterFaultDomainXML", &["export cluster.toml"], "the domains are in the document of the whole cluster, which is no XML"),
+    partly("Get-ClusterFaultDomainXML", &["export cluster.toml"], "the domains are in the document of the whole cluster, which is not XML"),
     full("Get-ClusterGroup", &["group list"]),
     full("Get-ClusterGroupSet", &["group-set list"]),
     full("Get-ClusterGroupSetDependency", &["group-set depend Frontend"]),
@@ -101,7 +100,7 @@ pub const TABLE: &[Cmdlet] = &[
     none("Get-ClusterStorageSpacesDirect", NO_SPACES),
     none("Get-ClusterVMMonitoredItem", NO_HYPER_V),
     none("Get-VMAdaptersConnectedToEnabledIntentSwitch", NO_ADAPTERS),
-    partly("Grant-ClusterAccess", &["token create Guest --read-only"], "only for looking; full access has the owner alone"),
+    partly("Grant-ClusterAccess", &["token create Guest --read-only"], "read-only; only the owner has full access"),
     full("Move-ClusterGroup", &["group move Web n3"]),
     full("Move-ClusterResource", &["resource move-group \"Web IP\" DB"]),
     none("Move-ClusterSharedVolume", NO_VOLUMES),
@@ -139,10 +138,10 @@ pub const TABLE: &[Cmdlet] = &[
     full("Resume-ClusterResource", &["resource params \"Disk 2\" MaintenanceMode=0"]),
     none("Set-AccelNetManagement", NO_AZURE),
     none("Set-AccelNetVM", NO_AZURE),
-    partly("Set-ClusterAffinityRule", &["affinity-rule delete Apart", "affinity-rule create Apart --type SameNode"], "a rule is made anew"),
+    partly("Set-ClusterAffinityRule", &["affinity-rule delete Apart", "affinity-rule create Apart --type SameNode"], "the rule is deleted and created again"),
     none("Set-ClusterExcludedAdapter", NO_ADAPTERS),
     full("Set-ClusterFaultDomain", &["node properties n1 \"FaultDomainId=Oslo/Rack 3\""]),
-    partly("Set-ClusterFaultDomainXML", &["apply cluster.toml"], "the domains are in the document of the whole cluster, which is no XML"),
+    partly("Set-ClusterFaultDomainXML", &["apply cluster.toml"], "the domains are in the document of the whole cluster, which is not XML"),
     full("Set-ClusterGroupSet", &["group-set properties Backend StartupDelay=30"]),
     full("Set-ClusterLog", &["properties ClusterLogLevel=4", "properties ClusterLogSize=400"]),
     full("Set-ClusterOwnerNode", &["group owners Web n1 n2", "resource add-owner \"Web IP\" n3"]),
@@ -168,7 +167,7 @@ pub const TABLE: &[Cmdlet] = &[
     none("Test-WorkgroupClusterRemoting", NO_ACCOUNTS),
     full("Update-ClusterFunctionalLevel", &["update-functional-level"]),
     none("Update-ClusterIPResource", "addresses are given by the administrator; there is no DHCP lease to renew"),
-    none("Update-ClusterNetworkNameResource", "names are known to the cluster alone (`cluster names`); there is no DNS server to tell"),
+    none("Update-ClusterNetworkNameResource", "names are known to the cluster alone (`cluster names`); there is no DNS server to update"),
     none("Update-ClusterVirtualMachineConfiguration", NO_HYPER_V),
 ];
 

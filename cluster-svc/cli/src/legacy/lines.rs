@@ -1,7 +1,7 @@
 //! The command lines that scripts for cluster.exe are made of, in the order of a script that sets up, uses and deletes a group; what
 //! each becomes in the present syntax, and how near that is to the real tool.
 
-/// How a line does here.
+/// How closely a command line behaves as it does with cluster.exe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compatibility {
     /// It does the same, waits as long, and prints the columns of the real tool where it has any; it is also refused where the real
@@ -18,7 +18,6 @@ pub struct OldLine {
     pub line: &'static str,
     /// The same in the present syntax, or the sentence with which it is refused.
     pub present: &'static str,
-    /// How it does here.
     pub standing: Compatibility,
 }
 
@@ -34,7 +33,7 @@ const fn differs(line: &'static str, present: &'static str, what: &'static str) 
 #[rustfmt::skip]
 pub const LINES: &[OldLine] = &[
     differs("/list", "exe list", "lists the cluster of this computer; there is no domain to look through"),
-    differs("/ver", "exe version", "tells the version of Wolfden"),
+    differs("/ver", "exe version", "prints the version of Wolfden"),
     same("/prop", "properties"),
     same("/prop ClusterLogLevel=4", "properties ClusterLogLevel=4"),
     same("/prop SameSubnetDelay=2000:DWORD", "properties SameSubnetDelay:REG_DWORD=2000"),
@@ -126,11 +125,11 @@ pub const LINES: &[OldLine] = &[
     same("netint /node:n1 /net:Public /prop", "interface properties n1/Public"),
     same("/listnetpriority", "network priority"),
     same("/rename:NEWNAME", "rename NEWNAME"),
-    differs("log /gen", "log --destination .", "writes into the present folder; there is no %SystemRoot%\\Cluster\\Reports"),
+    differs("log /gen", "log --destination .", "writes into the current folder; there is no %SystemRoot%\\Cluster\\Reports"),
     same("log /g /copy:\"C:\\Logs\"", "log --destination . --destination C:\\Logs"),
-    differs("/?", "exe help", "tells each option with the present command for it"),
-    differs("group /?", "exe help group", "tells each option with the present command for it"),
-    differs("res /help", "exe help resource", "tells each option with the present command for it"),
+    differs("/?", "exe help", "lists each option with the equivalent command"),
+    differs("group /?", "exe help group", "lists each option with the equivalent command"),
+    differs("res /help", "exe help resource", "lists each option with the equivalent command"),
     same("res \"SQL App\" /ren:\"SQL Browser\"", "resource rename \"SQL App\" \"SQL Browser\""),
     same("res \"SQL Browser\" /delete", "resource delete \"SQL Browser\""),
     same("group \"SQL Group\" /delete", "group delete \"SQL Group\""),
