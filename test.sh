@@ -354,9 +354,9 @@ check_format() { cargo fmt --all --check -- --color never; }
 
 check_web() {
     cd web-ui
-    npm ci && npm run check && npm test
+    { [[ node_modules/.package-lock.json -nt package-lock.json ]] || npm ci; } && npm run check && npm test || return
     # The build of the service makes the page, too. Making it again would compile everything again that contains it.
-    if [[ ! -f dist/index.html || -n $(find src public index.html vite.config.ts -newer dist/index.html -print -quit) ]]; then
+    if [[ ! -f dist/index.html || -n $(find src index.html vite.config.ts -newer dist/index.html -print -quit) ]]; then
         npm run build
     fi
 }

@@ -19,10 +19,11 @@ const report: ViteUserConfig = {
   },
 };
 
-const page: ViteUserConfig = {
+/** `--mode simulating`: the simulator is still being compiled, and is put into dist/ afterwards. */
+const page = (mode: string): ViteUserConfig => ({
   // The page also works as plain files, from any folder.
   base: './',
-  define: { __ENGINE__: JSON.stringify(existsSync(engine)) },
+  define: { __ENGINE__: JSON.stringify(mode === 'simulating' || existsSync(engine)) },
   plugins: [svelte()],
   worker: { format: 'es' },
   // Everything the page needs lies in dist/, so that it can be embedded in the binary and works without a network.
@@ -34,6 +35,6 @@ const page: ViteUserConfig = {
   },
   // A long scenario takes its time on a machine that has other things to do.
   test: { include: ['tests/**/*.test.ts'], testTimeout: 60_000 },
-};
+});
 
-export default defineConfig(({ mode }) => (mode === 'report' ? report : page));
+export default defineConfig(({ mode }) => (mode === 'report' ? report : page(mode)));

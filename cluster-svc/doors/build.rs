@@ -6,7 +6,7 @@
 //!
 //! What the page is made of is compressed here, once, and the binary embeds it like that.
 //!
-//! The page contains the simulator as WebAssembly, which is built first. Without the target for it the page works too, and
+//! The page contains the simulator as WebAssembly, which is built beside it. Without the target for it the page works too, and
 //! simulates nothing. Because this takes a minute, builds for development keep the simulator that is there.
 
 use std::io::{self, Write};
@@ -18,7 +18,7 @@ use std::time::SystemTime;
 const SOURCES: &[&str] = &[
     "../examples/scenarios",
     "src",
-    "public",
+    "public/favicon.svg",
     "index.html",
     "package.json",
     "package-lock.json",
@@ -38,8 +38,9 @@ const SIMULATOR: &[&str] = &[
     "../cluster-sim/src",
     "../cluster-view/src",
 ];
-/// Where the page finds it.
+/// Where the page finds it before it is built, and afterwards.
 const ENGINE: &str = "public/engine.wasm";
+const BUILT_ENGINE: &str = "dist/engine.wasm";
 const TARGET: &str = "wasm32-unknown-unknown";
 
 /// Set this variable to leave the page as it is.
@@ -47,8 +48,7 @@ const SKIP_VARIABLE: &str = "WOLFDEN_SKIP_PAGE";
 
 fn main() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../web-ui");
-    // What this script writes itself must not be the reason to run it again: everything would be compiled twice.
-    for source in SOURCES.iter().filter(|source| !ENGINE.starts_with(*source)).chain(&["public/favicon.svg"]) {
+    for source in SOURCES {
         println!("cargo::rerun-if-changed={}", page.join(source).display());
     }
     let is_release = std::env::var("PROFILE").is_ok_and(|profile| profile == "release");
@@ -93,32 +93,46 @@ fn pack(from: &Path, to: &Path, prefix: &str, rows: &mut String) -> io::Result<(
 }
 
 fn bring_up_to_date(page: &Path, is_release: bool) {
-    // One waits for the network, the other for the processor.
-    let (simulator, packages) = std::thread::scope(|scope| {
-        let packages = scope.spawn(|| if is_built(page) { Ok(()) } else { install(page) });
-        (simulator(page, is_release), packages.join().expect("npm is only called"))
-    });
-    if let Err(problem) = simulator {
-        println!("cargo::warning=The dashboard will not simulate: {problem}");
+    let built = modified(&page.join(ENGINE));
+    let newest = SIMULATOR.iter().filter_map(|source| newest_below(&page.join(source))).max();
+    let is_stale = built.is_none() || is_release && built < newest;
+    let compiles = is_stale && has_target();
+    if compiles {
+        // Cargo shows nothing of a build script while it runs.
+        let line = "\r\x1b[K    Building the dashboard and its simulator (WebAssembly); this takes a minute or two\n";
+        let _ =
+            std::fs::File::options().write(true).open("/dev/tty").and_then(|mut tty| tty.write_all(line.as_bytes()));
+    } else if is_stale {
+        println!("cargo::warning=The dashboard will not simulate: `rustup target add {TARGET}`, then build again.");
     }
-    if let Err(problem) = packages.and_then(|()| build(page)) {
+    let (simulator, mut done) = std::thread::scope(|scope| {
+        let done = scope.spawn(|| build(page, compiles || built.is_some()));
+        (compiles.then(|| simulator(page)), done.join().expect("npm is only called"))
+    });
+    if let Some(Err(problem)) = simulator.map(|made| copy(&made?, &page.join(ENGINE))) {
+        println!("cargo::warning=The dashboard will not simulate: {problem}");
+        done = done.and_then(|()| npm(page, &["run", "build"]));
+    } else if page.join(ENGINE).exists() {
+        done = done.and_then(|()| copy(&page.join(ENGINE), &page.join(BUILT_ENGINE)));
+    }
+    if let Err(problem) = done {
         println!("cargo::warning=The dashboard was not built: {problem} The binary will serve a plain page instead.");
     }
 }
 
-/// Brings the simulator up to date.
-fn simulator(page: &Path, is_release: bool) -> Result<(), String> {
-    let built = modified(&page.join(ENGINE));
-    let newest = SIMULATOR.iter().filter_map(|source| newest_below(&page.join(source))).max();
-    if built.is_some() && (!is_release || built >= newest) {
-        return Ok(());
-    }
+fn copy(from: &Path, to: &Path) -> Result<(), String> {
+    std::fs::copy(from, to).map(drop).map_err(|error| format!("{} cannot be written ({error}).", to.display()))
+}
+
+fn has_target() -> bool {
     let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
     let library = Command::new(rustc).args(["--print", "target-libdir", "--target", TARGET]).output();
     let library = library.ok().and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
-    if !Path::new(library.trim()).exists() {
-        return Err(format!("`rustup target add {TARGET}`, then build again."));
-    }
+    Path::new(library.trim()).exists()
+}
+
+/// Compiles the simulator, and returns where it is.
+fn simulator(page: &Path) -> Result<PathBuf, String> {
     // A folder of its own: the build that runs this script holds the lock of the usual one.
     let folder = page.join("../target/page");
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
@@ -134,9 +148,7 @@ fn simulator(page: &Path, is_release: bool) -> Result<(), String> {
         let first = text.lines().find(|line| line.starts_with("error")).unwrap_or("it did not build");
         return Err(format!("{first}."));
     }
-    let made = folder.join(TARGET).join("page/page_simulator.wasm");
-    let to = page.join(ENGINE);
-    std::fs::copy(&made, &to).map(drop).map_err(|error| format!("{} cannot be written ({error}).", to.display()))
+    Ok(folder.join(TARGET).join("page/page_simulator.wasm"))
 }
 
 /// Whether `dist` contains the newest of everything that it is made of.
@@ -157,13 +169,13 @@ fn install(page: &Path) -> Result<(), String> {
         .or_else(|_| npm(page, &["install", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=1"]))
 }
 
-/// Brings `dist` up to date.
-fn build(page: &Path) -> Result<(), String> {
-    if is_built(page) {
+/// Brings `dist` up to date. `simulates`: the simulator is there, or will be put there.
+fn build(page: &Path, simulates: bool) -> Result<(), String> {
+    if is_built(page) && simulates == page.join(BUILT_ENGINE).exists() {
         return Ok(());
     }
     install(page)?;
-    npm(page, &["run", "build"])
+    npm(page, &["run", if simulates { "build:simulating" } else { "build" }])
 }
 
 fn npm(page: &Path, arguments: &[&str]) -> Result<(), String> {

@@ -109,9 +109,11 @@ impl Properties {
         let mut stored = Stored::new();
         let mut trouble = None;
         let Some(parameters) = self.parameters()? else { return Ok((stored, trouble)) };
+        // One question to the Cluster service, not one for each property.
+        let all = parameters.all_stored()?;
         for property in self.inner.table {
-            let Some(found) = parameters.stored(property.name)? else { continue };
-            match property.read(&found) {
+            let Some((_, found)) = all.iter().find(|(name, _)| property.has_name(name)) else { continue };
+            match property.read(found) {
                 Ok(value) => {
                     stored.insert(cluster_api::names::fold(property.name), (property.name.to_owned(), value));
                 }

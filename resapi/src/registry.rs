@@ -75,7 +75,7 @@ impl RegistryKey {
 
     /// Names and values of this key.
     pub fn values(&self) -> Result<Vec<(String, Value)>, Failure> {
-        let stored = self.listing(|index| self.open.host.value_at(self.open.key, index))?;
+        let stored = self.all_stored()?;
         stored.into_iter().map(|(name, value)| self.readable(&name, &value).map(|value| (name, value))).collect()
     }
 
@@ -97,12 +97,16 @@ impl RegistryKey {
     }
 
     /// Type and bytes of a value as they are.
-    pub(crate) fn stored(&self, name: &str) -> Result<Option<host::Value>, Failure> {
+    fn stored(&self, name: &str) -> Result<Option<host::Value>, Failure> {
         match self.open.host.query_value(self.open.key, name) {
             Ok(value) => Ok(Some(value)),
             Err(ERROR_FILE_NOT_FOUND) => Ok(None),
             Err(code) => Err(Failure::from_code(code, &format!("cannot read the value {name}"))),
         }
+    }
+
+    pub(crate) fn all_stored(&self) -> Result<Vec<(String, host::Value)>, Failure> {
+        self.listing(|index| self.open.host.value_at(self.open.key, index))
     }
 
     fn child(&self, key: usize) -> Self {

@@ -463,7 +463,9 @@ impl Monitor {
     /// Some instance changed; see [`Monitor::end`].
     pub(crate) fn instance_changed(&self) {
         *lock(&self.changed.0) += 1;
-        self.changed.1.notify_all();
+        if self.is_ending.load(Ordering::SeqCst) {
+            self.changed.1.notify_all();
+        }
     }
 
     /// Starts a thread. A panic on it is a fault of the monitor itself and ends the process.

@@ -6,7 +6,8 @@
 #![forbid(unsafe_code)]
 
 use std::collections::HashMap;
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, Thread};
 use std::time::Duration;
 
 use resapi_sys_mock::codes::win32::{ERROR_BUSY, ERROR_TIMEOUT, RPC_S_SERVER_UNAVAILABLE};
@@ -26,20 +27,19 @@ pub(crate) const MAX_WAITING: usize = 1_024;
 pub(crate) struct RegistryLink {
     outbox: Arc<Outbox>,
     questions: Mutex<Questions>,
-    answered: Condvar,
 }
 
 #[derive(Debug, Default)]
 struct Questions {
     next: u64,
-    /// `None` until the answer is there.
-    waiting: HashMap<RequestId, Option<Result<RegistryAnswer, Refusal>>>,
+    /// Who asked, so that an answer wakes that thread and not hundreds; and the answer, once it is there.
+    waiting: HashMap<RequestId, (Thread, Option<Result<RegistryAnswer, Refusal>>)>,
     is_closed: bool,
 }
 
 impl RegistryLink {
     pub(crate) fn new(outbox: Arc<Outbox>) -> Self {
-        Self { outbox, questions: Mutex::default(), answered: Condvar::new() }
+        Self { outbox, questions: Mutex::default() }
     }
 
     /// Asks and waits for the answer.
@@ -50,34 +50,38 @@ impl RegistryLink {
     pub(crate) fn call(&self, call: RegistryCall) -> Result<RegistryAnswer, Refusal> {
         let request = self.ask(call)?;
         let asked = now_ms();
-        let mut questions = lock(&self.questions);
         loop {
-            if let Some(Some(_)) = questions.waiting.get(&request) {
-                let answer = questions.waiting.remove(&request).flatten();
-                return answer.expect("the line above saw it");
+            let mut questions = lock(&self.questions);
+            if let Some(answer) = questions.waiting.get_mut(&request).and_then(|(_, answer)| answer.take()) {
+                questions.waiting.remove(&request);
+                return answer;
             }
             let left = ANSWER_LIMIT.checked_sub(Duration::from_millis(now_ms() - asked));
             let (Some(left), false) = (left, questions.is_closed) else {
                 questions.waiting.remove(&request);
                 return Err(if questions.is_closed { over() } else { late() });
             };
-            questions = self.answered.wait_timeout(questions, left).unwrap_or_else(PoisonError::into_inner).0;
+            drop(questions);
+            thread::park_timeout(left);
         }
     }
 
     /// The service answered. `false`: nobody waits for this.
     pub(crate) fn answer(&self, request: RequestId, answer: Result<RegistryAnswer, Refusal>) -> bool {
         let mut questions = lock(&self.questions);
-        let Some(place) = questions.waiting.get_mut(&request) else { return false };
+        let Some((asker, place)) = questions.waiting.get_mut(&request) else { return false };
         *place = Some(answer);
-        self.answered.notify_all();
+        let asker = asker.clone();
+        drop(questions);
+        asker.unpark();
         true
     }
 
     /// The connection is over: whoever waits is told so, and whoever comes later.
     pub(crate) fn close(&self) {
-        lock(&self.questions).is_closed = true;
-        self.answered.notify_all();
+        let mut questions = lock(&self.questions);
+        questions.is_closed = true;
+        questions.waiting.values().for_each(|(asker, _)| asker.unpark());
     }
 
     fn ask(&self, call: RegistryCall) -> Result<RequestId, Refusal> {
@@ -91,7 +95,8 @@ impl RegistryLink {
         }
         questions.next += 1;
         let request = RequestId(questions.next);
-        questions.waiting.insert(request, None);
+        questions.waiting.insert(request, (thread::current(), None));
+        drop(questions);
         self.outbox.push(FromMonitor::Registry { request, call });
         Ok(request)
     }

@@ -167,8 +167,8 @@ fn product(name: &str, sources: &str, what: &[&str]) -> PathBuf {
     if let Some(target) = folder.parent() {
         command.arg("--target-dir").arg(target);
     }
-    if folder.ends_with("release") {
-        command.arg("--release");
+    if let Some(profile) = folder.file_name().filter(|name| *name != "debug") {
+        command.arg("--profile").arg(profile);
     }
     let output = command.output().expect("cargo can be started");
     assert!(output.status.success(), "cargo build {what:?}: {}", String::from_utf8_lossy(&output.stderr));

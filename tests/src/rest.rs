@@ -53,7 +53,7 @@ impl Rest {
     /// A client of `url`, `http://127.0.0.1:PORT`.
     ///
     /// # Panics
-    /// When the system gives no event loop.
+    /// When cannot create an event loop.
     #[must_use]
     pub fn new(url: &str) -> Rest {
         Rest::with_limit(url, ANSWER_LIMIT)
@@ -62,7 +62,7 @@ impl Rest {
     /// [`Rest::new`], for who does not wait so long for an answer.
     ///
     /// # Panics
-    /// When the system gives no event loop.
+    /// When cannot create an event loop.
     #[must_use]
     pub fn with_limit(url: &str, limit: Duration) -> Rest {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("an event loop");

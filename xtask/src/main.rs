@@ -25,7 +25,7 @@ const USAGE: &str =
   tables     make code and C headers from docs/reference/data
   windows    build resmon.exe, clusapi.dll and resutils.dll for Windows, into target/<profile>/windows
              --release    the release profile, for `cargo run --release`
-  bench      measure, for release unless --dev is given; --help tells the rest
+  bench      measure what `install` builds; --help tells the rest
   install    put programs, headers, libraries, manual pages and completions below DIR, such as /usr/local
              --built DIR  take what was built already, e.g. from target/release, and build nothing
   deb        the same as a Debian package";
@@ -63,20 +63,17 @@ fn main() -> ExitCode {
     }
 }
 
-/// Builds the program that measures, and runs it. Everything is built with it, as for the tests: for one package alone cargo would choose
-/// other features, and compile most of the workspace again in the middle of a measurement.
+/// Builds the program that measures, and runs it. A whole run measures what `cargo xtask install` makes; a quick one what was built for
+/// the tests, with the same words, so that nothing is compiled again.
 fn bench(words: &[&str]) -> Result<Vec<PathBuf>, String> {
     let (dev, words): (Vec<&str>, Vec<&str>) = words.iter().partition(|word| **word == "--dev");
+    let (profile, what) = match () {
+        () if !dev.is_empty() => ("debug", "--all-targets"),
+        () if words.contains(&"--quick") => ("release", "--release --all-targets"),
+        () => ("installed", "--profile installed --bin cluster --bin bench --example large"),
+    };
     let mut build = cargo::cargo();
-    build.current_dir(root()).args(["build", "--workspace", "--all-targets"]);
-    let profile = if dev.is_empty() { "release" } else { "debug" };
-    if dev.is_empty() {
-        build.arg("--release");
-    }
-    // A whole run is about what is possible, so everything is optimized; a quick one about what was built for the tests.
-    if !words.contains(&"--quick") {
-        build.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "3");
-    }
+    build.current_dir(root()).args(["build", "--workspace"]).args(what.split(' '));
     let is_built = build.status().map_err(|error| format!("cargo: {error}"))?.success();
     let own = std::env::current_exe().map_err(|error| error.to_string())?;
     let program = own.ancestors().nth(2).unwrap_or(Path::new("target")).join(profile).join("bench");

@@ -22,7 +22,7 @@ pub struct Parity {
     /// Its name, as in the table of properties.
     pub name: &'static str,
     /// How far it is supported.
-    pub participation: Support,
+    pub support: Support,
 }
 
 /// Reasons that several properties share.
@@ -250,9 +250,9 @@ pub const TABLE: &[Parity] = &[
 ];
 
 const fn works(object: Kind, name: &'static str, proof: &'static str) -> Parity {
-    Parity { object, name, participation: Support::Works(proof) }
+    Parity { object, name, support: Support::Works(proof) }
 }
 
 const fn kept(object: Kind, name: &'static str, why: &'static str) -> Parity {
-    Parity { object, name, participation: Support::Kept(why) }
+    Parity { object, name, support: Support::Kept(why) }
 }

@@ -59,7 +59,7 @@ impl Eligible {
     }
 
     fn verdict(&self, is_chosen: bool) -> String {
-        let standing = &self.participation;
+        let standing = &self.standing;
         match (self.apart.as_ref().or(self.together.as_ref()), is_chosen) {
             (None, true) => format!("chosen, {standing}"),
             (None, false) => format!("possible, {standing}"),

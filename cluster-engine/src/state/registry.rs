@@ -29,8 +29,16 @@ impl ClusterState {
             self.hive = before;
             return Err(refusal);
         }
+        let resources = self.resources.clone();
         if self.reload(&changes) {
-            self.groups.keys().for_each(|group| effects.touch(*group));
+            // Values of a resource that policy does not read concern its own group at most.
+            let own_group = |change: &Change| {
+                let id: Guid = change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
+                let (was, is) = (resources.get(&id)?, self.resources.get(&id)?);
+                (was.config == is.config).then_some(is.group)
+            };
+            let own: Option<Vec<Guid>> = changes.iter().map(own_group).collect();
+            effects.touched.extend(own.unwrap_or_else(|| self.groups.keys().copied().collect()));
         }
         Ok(Answer::Done)
     }

@@ -2,14 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use cluster_engine::{Guid, NodeId};
+use cluster_engine::{Guid, Millis, NodeId, Time};
 
 use super::{Broken, Look};
+use crate::world::facts::Fact;
+
+/// With more resources a step looks only at the groups in which it has called something, and all are looked at every so often.
+const FEW: usize = 100;
+const EVERY: Millis = Millis(200);
 
 /// Remembers when it last looked: nothing can be wrong before something starts or ends.
 #[derive(Debug, Default)]
 pub struct OneHost {
     looked: u64,
+    next_whole_look: Time,
 }
 
 impl OneHost {
@@ -18,11 +24,21 @@ impl OneHost {
         if self.looked == world.runs_changed {
             return Ok(());
         }
-        self.looked = world.runs_changed;
         let mut hosts: BTreeMap<Guid, NodeId> = BTreeMap::new();
         let groups = world.newest_state();
+        let called =
+            groups.filter(|state| state.resources.len() > FEW && world.now < self.next_whole_look).map(|state| {
+                let group =
+                    |fact: &Fact| if let Fact::Called(called) = fact { state.groups.get(&called.group) } else { None };
+                look.facts.iter().filter_map(group).flat_map(|group| &group.resources).collect::<Vec<_>>()
+            });
+        if called.is_none() {
+            (self.looked, self.next_whole_look) = (world.runs_changed, world.now + EVERY);
+        }
         for machine in world.machines.values() {
-            for id in machine.instances.iter().filter(|(_, i)| i.runs).map(|(id, _)| *id) {
+            let some = called.iter().flatten().filter_map(|id| machine.instances.get_key_value(*id));
+            let all = machine.instances.iter().take_while(|_| called.is_none());
+            for id in some.chain(all).filter(|(_, i)| i.runs).map(|(id, _)| *id) {
                 // Resources of one group share a host; a resource that was deleted meanwhile stands for itself.
                 let group = groups.and_then(|s| s.resources.get(&id)).map_or(id, |r| r.group);
                 if let Some(other) = hosts.insert(group, machine.id)

@@ -165,12 +165,13 @@ async fn member(
         say(stream, &FirstAnswer::Expelled(reason.clone())).await?;
         return Err(io::Error::other(format!("refused node {from}: {reason}")));
     }
-    let mut stream = say(stream, &FirstAnswer::Welcome { incarnation: setting.identity.incarnation }).await?;
+    let stream = say(stream, &FirstAnswer::Welcome { incarnation: setting.identity.incarnation }).await?;
     if inbox.send(Input::Greeted { from, address: hello.address }).await.is_err() {
         return Ok(());
     }
     let refused = secrets::refused(setting.secrets.clone(), stream.made_with.clone());
     tokio::pin!(refused);
+    let mut stream = tokio::io::BufReader::new(stream);
     loop {
         let frame = tokio::select! {
             frame = wire::read(&mut stream, wire::MAX_FRAME_BYTES) => frame?,

@@ -104,7 +104,7 @@ impl MonitorProcess {
         setting: &MonitorSetting,
         life: &mut Life,
         program: &Program,
-        door: Mailbox,
+        mailbox: Mailbox,
     ) -> std::io::Result<MonitorProcess> {
         let listener = std::net::TcpListener::bind(("127.0.0.1", 0))?;
         listener.set_nonblocking(true)?;
@@ -150,9 +150,9 @@ impl MonitorProcess {
         capture(setting, process_id, child.stderr.take());
         let (queue, messages) = mpsc::channel(QUEUE_MESSAGES);
         let kill = Arc::new(Notify::new());
-        let life = door.number;
+        let life = mailbox.number;
         let (setting, world) = (setting.clone(), program.world());
-        let task = Task { setting, door, world, lock, process_id, kill: Arc::clone(&kill) };
+        let task = Task { setting, mailbox, world, lock, process_id, kill: Arc::clone(&kill) };
         tokio::spawn(task.run(child, listener, token, messages));
         Ok(MonitorProcess { life, process_id, queue, kill })
     }
@@ -181,7 +181,7 @@ impl Program {
 
 struct Task {
     setting: MonitorSetting,
-    door: Mailbox,
+    mailbox: Mailbox,
     world: Option<World>,
     lock: MonitorLock,
     process_id: u32,
@@ -214,7 +214,11 @@ impl Task {
         let interrupted = if was_wanted(&ended) { Vec::new() } else { interrupted };
         let event = MonitorEvent::Ended { text: ended, interrupted };
         // A node that is gone does not care.
-        let _ = self.door.inbox.send(Input::Monitor { monitor: self.door.host, life: self.door.number, event }).await;
+        let _ = self
+            .mailbox
+            .inbox
+            .send(Input::Monitor { monitor: self.mailbox.host, life: self.mailbox.number, event })
+            .await;
     }
 
     /// The connection is over, the process may still be there.
@@ -273,7 +277,8 @@ impl Task {
         }
     }
 
-    async fn listen(&self, mut from: impl AsyncRead + Unpin) -> String {
+    async fn listen(&self, from: impl AsyncRead + Unpin) -> String {
+        let mut from = tokio::io::BufReader::new(from);
         loop {
             let message = match crate::frames::read(&mut from, FRAMES).await {
                 Ok(Some(message)) => message,
@@ -282,9 +287,9 @@ impl Task {
             };
             let event = MonitorEvent::Says(message);
             if self
-                .door
+                .mailbox
                 .inbox
-                .send(Input::Monitor { monitor: self.door.host, life: self.door.number, event })
+                .send(Input::Monitor { monitor: self.mailbox.host, life: self.mailbox.number, event })
                 .await
                 .is_err()
             {

@@ -455,8 +455,8 @@ impl Monitors {
                 Kind::Native => Program::Native,
                 Kind::Wine => Program::Wine(Box::new(self.world()?)),
             };
-            let door = Mailbox { host, number, inbox: self.inbox.clone() };
-            let started = MonitorProcess::start(&self.setting, &mut self.life, &program, door);
+            let mailbox = Mailbox { host, number, inbox: self.inbox.clone() };
+            let started = MonitorProcess::start(&self.setting, &mut self.life, &program, mailbox);
             let process = started.map_err(|error| format!("the Resource Monitor cannot be started: {error}"))?;
             self.next_life += 1;
             let under = match host.kind {

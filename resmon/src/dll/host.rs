@@ -7,7 +7,7 @@
 #![forbid(unsafe_code)]
 
 use std::cell::Cell;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use resapi_sys_mock::codes::win32::{
     ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_NAME, ERROR_NO_MORE_ITEMS,
@@ -52,7 +52,7 @@ struct Key {
     /// It was given to Open and is closed by the monitor only.
     is_root: bool,
     /// What an enumeration under way is reading.
-    listing: Option<Listing>,
+    listing: Option<Arc<Listing>>,
 }
 
 #[derive(Clone, Debug)]
@@ -167,7 +167,7 @@ impl RegistryAndEvents {
     }
 
     /// What an enumeration reads: a picture taken at index 0, or when there is none yet.
-    fn listing(&self, key: usize, index: u32) -> Result<Listing, u32> {
+    fn listing(&self, key: usize, index: u32) -> Result<Arc<Listing>, u32> {
         let path = self.key(key)?.path;
         let kept = self.with_keys(|keys| keys.get(key).ok().and_then(|found| found.listing.clone()));
         if let Some(listing) = kept.filter(|_| index > 0) {
@@ -176,12 +176,12 @@ impl RegistryAndEvents {
         let RegistryAnswer::Listing { values, subkeys } = ask(RegistryCall::List { path })? else {
             return Err(ERROR_INTERNAL_ERROR);
         };
-        let listing = Listing { values, subkeys };
+        let listing = Arc::new(Listing { values, subkeys });
         self.keep_listing(key, Some(listing.clone()));
         Ok(listing)
     }
 
-    fn keep_listing(&self, key: usize, listing: Option<Listing>) {
+    fn keep_listing(&self, key: usize, listing: Option<Arc<Listing>>) {
         self.with_keys(|keys| {
             if let Ok(key) = keys.get_mut(key) {
                 key.listing = listing;
@@ -242,23 +242,23 @@ impl Host for RegistryAndEvents {
     }
 
     fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {
-        let mut listing = self.listing(key, index)?;
+        let listing = self.listing(key, index)?;
         if index as usize >= listing.values.len() {
             self.keep_listing(key, None);
             return Err(ERROR_NO_MORE_ITEMS);
         }
-        let (name, kind, data) = listing.values.swap_remove(index as usize);
+        let (name, kind, data) = listing.values[index as usize].clone();
         Ok((name, Value { kind, data }))
     }
 
     fn key_at(&self, key: usize, index: u32) -> Result<(String, u64), u32> {
-        let mut listing = self.listing(key, index)?;
+        let listing = self.listing(key, index)?;
         if index as usize >= listing.subkeys.len() {
             self.keep_listing(key, None);
             return Err(ERROR_NO_MORE_ITEMS);
         }
         // The time of the last write does not travel over the connection.
-        Ok((listing.subkeys.swap_remove(index as usize), 0))
+        Ok((listing.subkeys[index as usize].clone(), 0))
     }
 
     fn create_event(&self, manual_reset: bool, signalled: bool) -> Result<usize, u32> {

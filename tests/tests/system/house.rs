@@ -377,3 +377,27 @@ fn the_project_speaks_of_itself_alone() {
     }
     check(&wrong);
 }
+
+/// Fields and variants may go without: most are named for what they are.
+#[test]
+fn public_functions_types_and_constants_are_documented() {
+    let kinds = ["fn ", "async fn ", "unsafe ", "struct ", "enum ", "trait ", "type ", "const ", "static "];
+    let mut wrong = Vec::new();
+    for file in sources().iter().filter(|file| file.is(&["rs"]) && file.path.contains("/src/")) {
+        let (mut is_documented, mut is_in_attribute) = (false, false);
+        for (number, line) in file.text.lines().map(str::trim).enumerate() {
+            let is_public =
+                line.strip_prefix("pub ").is_some_and(|rest| kinds.iter().any(|kind| rest.starts_with(kind)));
+            // What a macro makes is documented where that is used.
+            if is_public && !is_documented && !line.contains('$') {
+                wrong.push(format!("{}:{}: {line}", file.path, number + 1));
+            }
+            is_in_attribute |= line.starts_with("#[");
+            is_documented = line.starts_with("///")
+                || line.starts_with("#[doc")
+                || is_documented && (is_in_attribute || line.starts_with("//"));
+            is_in_attribute &= !line.contains(']');
+        }
+    }
+    check(&wrong);
+}

@@ -21,7 +21,7 @@ use super::{EXIT_FAILED, cpu_time, drawn_seed};
 /// Virtual seconds of the busy cluster.
 const BUSY_SECONDS: u64 = 60;
 /// What the simulator should reach, virtual node-seconds per CPU second.
-const AIM: f64 = 500.0;
+const AIM: f64 = 1_000.0;
 
 /// Sweeps over the cluster that a file describes: a scenario, a configuration, or what a real cluster gives.
 pub(super) fn sweep(options: &Sweep, is_json: bool, out: &mut dyn Write) -> Result<u8, Trouble> {
