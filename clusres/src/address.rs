@@ -41,13 +41,13 @@ impl Subnet {
     /// # Errors
     /// 87 with the text of event 1047.
     pub(crate) fn parse_v6(address: &str, prefix: u32) -> Result<Subnet, Failure> {
-        let wrong = |why: &str| wrong_address(address, why, "an IPv6 address of one computer");
+        let wrong = |why: &str| wrong_address(address, why, "a unicast IPv6 address that is not link-local");
         let found: Ipv6Addr = address.trim().parse().map_err(|_| wrong("it is not of the form fd00::7"))?;
         if found.is_unspecified() || found.is_multicast() {
-            return Err(wrong("it does not belong to one computer"));
+            return Err(wrong("it is not a unicast address"));
         }
         if found.is_unicast_link_local() {
-            return Err(wrong("it is known on one link only"));
+            return Err(wrong("it is a link-local address"));
         }
         let usual = if found.is_loopback() { 128 } else { 64 };
         Ok(Subnet { address: found.into(), prefix: if prefix == 0 { usual } else { prefix } })
@@ -71,14 +71,14 @@ fn wrong_address(text: &str, why: &str, right: &str) -> Failure {
 }
 
 fn parse_address(text: &str) -> Result<Ipv4Addr, Failure> {
-    let wrong = |why: &str| wrong_address(text, why, "an IPv4 address of one computer");
+    let wrong = |why: &str| wrong_address(text, why, "a unicast IPv4 address");
     if text.trim().is_empty() {
-        let text = "there is no address (event 1362: Address); set Address to an IPv4 address of one computer";
+        let text = "there is no address (event 1362: Address); set Address to a unicast IPv4 address";
         return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
     }
     let address: Ipv4Addr = text.trim().parse().map_err(|_| wrong("it is not of the form 127.0.10.1"))?;
     if address.is_unspecified() || address.is_broadcast() || address.is_multicast() {
-        return Err(wrong("it does not belong to one computer"));
+        return Err(wrong("it is not a unicast address"));
     }
     Ok(address)
 }

@@ -76,7 +76,7 @@ impl std::fmt::Display for Ending {
         match self {
             Ending::Exited(code) => write!(out, "ended with exit code {code}"),
             Ending::Signalled(signal) => write!(out, "was ended by signal {signal}"),
-            Ending::GuardLost => write!(out, "was killed because its guard process was"),
+            Ending::GuardLost => write!(out, "was killed together with its guard process"),
         }
     }
 }
@@ -321,7 +321,7 @@ impl Shared {
                     }
                 }
                 ("refused", number) => {
-                    let text = words.next().unwrap_or("for a reason it does not tell");
+                    let text = words.next().unwrap_or("no reason given");
                     self.set(Phase::Refused(refusal(number.unwrap_or(0), text)));
                 }
                 ("exited", Some(code)) => ending = Some(Ending::Exited(code)),

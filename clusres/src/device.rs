@@ -48,7 +48,7 @@ impl StoragePath {
         if !self.is_cut() {
             return Ok(());
         }
-        let text = format!("the storage path of this node is cut; remove {} to mend it", self.marker.display());
+        let text = format!("the storage path of this node is cut; remove {} to restore it", self.marker.display());
         Err(Failure::new(win32::ERROR_NOT_READY, text))
     }
 

@@ -114,7 +114,9 @@ impl DistributedNetworkName {
             let named = given.iter().find(|(name, _)| cluster_api::names::same(name.trim(), &node));
             let address = named.map_or(own, |(_, address)| address.trim().to_owned());
             if address.parse::<std::net::IpAddr>().is_err() {
-                let text = format!("`{address}` is no address for node {node}; correct NodeAddresses: NODE=127.0.9.1");
+                let text = format!(
+                    "`{address}` is not a valid address for node {node}; correct NodeAddresses: NODE=127.0.9.1"
+                );
                 return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
             }
             if !addresses.contains(&address) {

@@ -112,7 +112,7 @@ impl FileServer {
         match command {
             Some(command) => self.serve(command, at, progress)?,
             None => self.instance.context.log().warning(
-                "Samba is not installed, so nobody serves: the shares are folders that are checked. Install smbd (package samba) and bring \
+                "Samba is not installed, so the shares are not served; their folders are only checked. Install smbd (package samba) and bring \
                  the resource online again",
             ),
         }
@@ -125,7 +125,12 @@ impl FileServer {
         };
         match Claim::take(claim_path(&self.instance.place.run_dir, self.instance.key()), &record)? {
             Ok(claim) => *self.online() = Some((claim, record)),
-            Err(_) => return Err(Failure::new(win32::ERROR_BUSY, "another process of this node is this file server")),
+            Err(_) => {
+                return Err(Failure::new(
+                    win32::ERROR_BUSY,
+                    "another process on this node already runs this file server",
+                ));
+            }
         }
         Ok(())
     }
@@ -158,7 +163,7 @@ impl FileServer {
         if let Err(error) = TcpListener::bind(at) {
             let failure = Failure::from(error);
             let text = format!(
-                "{at} cannot be had: {}; set the private property Port to a free port, or end what listens there",
+                "cannot listen on {at}: {}; set the private property Port to a free port, or stop the program that listens there",
                 failure.message
             );
             return Err(Failure::new(failure.code, text));
@@ -168,7 +173,7 @@ impl FileServer {
             if let Err(failure) = self.program.check() {
                 return Err(Failure::new(
                     failure.code,
-                    "Samba ended instead of serving; its last words are in the log",
+                    "Samba exited while starting; its output is in the cluster log",
                 ));
             }
             if !progress.wait(LOOK_INTERVAL) || !progress.checkpoint() {
@@ -183,7 +188,7 @@ impl FileServer {
         if let Some((claim, _)) = self.online().take()
             && let Err(error) = claim.release()
         {
-            let text = format!("the record of the file server stays behind, without effect: {error}");
+            let text = format!("the record of the file server could not be removed (harmless): {error}");
             self.instance.context.log().warning(text);
         }
         self.samba.remove();

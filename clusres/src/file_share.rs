@@ -86,8 +86,7 @@ impl ResourceType for FileShare {
         })?;
         if server.is_some_and(|server| !server.offers(&name)) {
             let code = win32::ERROR_PATH_NOT_FOUND;
-            let text =
-                format!("the share {name} does not exist any more (event 1055: {name}; {}; {code})", folder.display());
+            let text = format!("the share {name} no longer exists (event 1055: {name}; {}; {code})", folder.display());
             return Err(Failure::new(code, text));
         }
         Ok(())
@@ -185,7 +184,7 @@ fn section(name: &str, folder: &Path) -> Result<String, Failure> {
     let folder = folder.display().to_string();
     // In Samba's settings it begins a variable.
     if folder.contains(|sign: char| sign == '%' || sign.is_control()) {
-        let text = format!("{folder} has a sign that Samba cannot have in a path; rename the folder");
+        let text = format!("{folder} has a character that Samba does not allow in a path; rename the folder");
         return Err(Failure::new(win32::ERROR_INVALID_NAME, text));
     }
     Ok(format!("[{name}]\npath = {folder}\nread only = no\n"))

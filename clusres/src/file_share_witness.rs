@@ -129,8 +129,9 @@ impl FileShareWitness {
             Some(taken) => taken,
             None => {
                 std::fs::remove_file(&path)?;
-                LockedFile::take(&path)?
-                    .ok_or_else(|| Failure::new(win32::ERROR_LOCK_VIOLATION, "Witness.log is locked again and again"))?
+                LockedFile::take(&path)?.ok_or_else(|| {
+                    Failure::new(win32::ERROR_LOCK_VIOLATION, "another process keeps locking Witness.log")
+                })?
             }
         };
         taken.write(format!("owner {}\n", self.instance.place.node).as_bytes())?;

@@ -100,7 +100,7 @@ impl LockedFile {
                 return Ok(Some(locked));
             }
         }
-        Err(io::Error::other(format!("{} is replaced again and again while it is being locked", path.display())))
+        Err(io::Error::other(format!("{} cannot be locked: another process keeps replacing it", path.display())))
     }
 
     /// Whether the name still leads to the locked file.

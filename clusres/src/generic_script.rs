@@ -38,7 +38,7 @@ const PENDING_TIMEOUT_MS: u32 = 180_000;
 /// node that lost its cluster has to be done soon.
 const TERMINATE_LIMIT: Duration = Duration::from_secs(5);
 /// Said when something cannot be killed.
-const NOT_GONE: &str = "something that the script has started was killed but does not disappear";
+const NOT_GONE: &str = "a process started by the script was killed but has not exited";
 /// How often a running entry point of Online or Offline reports progress.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a killed script may take to disappear.
@@ -191,7 +191,7 @@ impl GenericScript {
         let background = self.state().background.clone();
         let is_left = |script: &Arc<Application>| !script.wait_for_rest(Duration::ZERO);
         if background.iter().any(is_left) {
-            self.instance.context.log().info("what the script has left running in the background is stopped");
+            self.instance.context.log().info("stopping the background processes of the script");
         }
         background.iter().for_each(|script| script.stop());
         let begun = Instant::now();
@@ -202,7 +202,7 @@ impl GenericScript {
                 }
                 if begun.elapsed() >= BACKGROUND_LIMIT {
                     self.instance.context.log().warning(format_args!(
-                        "something that the script has left running did not end within {} s of SIGTERM: it is killed",
+                        "a background process of the script did not end within {} s of SIGTERM: it is killed",
                         BACKGROUND_LIMIT.as_secs()
                     ));
                     if !script.kill_and_wait(KILL_LIMIT) {
@@ -328,7 +328,7 @@ impl GenericScript {
             }
             Silence::Gone => {
                 let how = ending.map_or_else(|| "has closed its connection".to_owned(), |ending| ending.to_string());
-                let text = format!("the script engine {how} during {}; it said: {said}", entry.name());
+                let text = format!("the script engine {how} during {}; last output: {said}", entry.name());
                 Failure::new(win32::ERROR_PROCESS_ABORTED, text)
             }
         }
@@ -338,7 +338,7 @@ impl GenericScript {
         Failure::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
-                "{} of generic script {} did not end within {} ms (event 1232: {0}) and was killed; raise PendingTimeout or mend the script",
+                "{} of generic script {} did not end within {} ms (event 1232: {0}) and was killed; raise PendingTimeout or fix the script",
                 entry.name(),
                 self.instance.name(),
                 limit.as_millis()

@@ -75,7 +75,7 @@ impl HeldAddress {
             return Err(Failure::new(
                 win32::ERROR_NETWORK_NOT_AVAILABLE,
                 format!(
-                    "the interface of {} failed its check (event 1077): the computer does not have the address any more",
+                    "the interface of {} failed its check (event 1077): the computer no longer has the address",
                     held.subnet.address
                 ),
             ));
@@ -103,7 +103,7 @@ impl HeldAddress {
                     &format!("resource {} on node {} has it", other.resource, other.node),
                 ));
             }
-            Err(None) => return Err(in_use(subnet.address, "another resource is just taking it")),
+            Err(None) => return Err(in_use(subnet.address, "another resource is claiming it right now")),
         };
         // What a killed monitor of this node added to an interface is ours to remove. It may be gone by itself.
         if let Some(interface) =
@@ -165,7 +165,7 @@ impl HeldAddress {
             log.warning(failure.message);
         }
         if let Err(error) = held.claim.release() {
-            log.warning(format_args!("the claim to {} stays behind, without effect: {error}", held.subnet.address));
+            log.warning(format_args!("the claim to {} could not be removed (harmless): {error}", held.subnet.address));
         }
     }
 

@@ -137,7 +137,7 @@ impl Ownership {
                     if races > WRITE_RACES {
                         return Err(Failure::new(
                             win32::ERROR_BUSY,
-                            "the reservation changes all the time; too many nodes fight for it",
+                            "the reservation keeps changing; too many nodes are arbitrating for it",
                         ));
                     }
                 }
@@ -163,7 +163,7 @@ impl Ownership {
             if self.shared.state().releases != releases || !go_on() {
                 return Err(Failure::new(
                     win32::ERROR_OPERATION_ABORTED,
-                    "the arbitration was given up because the resource is to stop",
+                    "arbitration was aborted because the resource is stopping",
                 ));
             }
         }
@@ -194,7 +194,7 @@ impl Ownership {
             self.release()?;
             return Err(Failure::new(
                 win32::ERROR_OPERATION_ABORTED,
-                "the arbitration was given up because the resource is to stop",
+                "arbitration was aborted because the resource is stopping",
             ));
         }
         Ok(())
@@ -244,11 +244,11 @@ impl Ownership {
             let mut record = version.record;
             record.release(&self.shared.me);
             if reign.store.write(version.serial, &record)? {
-                self.shared.say("the reservation is released; whoever wants it may take it at once");
+                self.shared.say("the reservation is released; any node may take it at once");
                 return Ok(());
             }
         }
-        Err(Failure::new(win32::ERROR_BUSY, "the reservation changes all the time; it is not defended any more"))
+        Err(Failure::new(win32::ERROR_BUSY, "the reservation keeps changing; this node no longer defends it"))
     }
 }
 
@@ -263,7 +263,7 @@ fn taken(me: &Contender, before: Option<&Holder>, wait_ms: impl Fn(&Holder) -> u
     match before {
         None => "challenge begun: nobody holds the reservation; it is taken at once".into(),
         Some(holder) if holder.node == me.node => {
-            "challenge begun: the reservation is this node's own, of an earlier life; it is replaced at once".into()
+            "challenge begun: the reservation is this node's own, from a previous run; it is replaced at once".into()
         }
         Some(holder) => format!(
             "the reservation of node {} is broken: it was not defended for {} ms (defence {} was its last)",
@@ -312,9 +312,9 @@ impl Shared {
             match self.defend_once(number) {
                 Round::Defended => {
                     if std::mem::take(&mut is_first) {
-                        self.say("the first defence of this reign is written");
+                        self.say("this node has renewed the reservation for the first time since taking ownership");
                     } else if trouble.is_some() {
-                        self.say("the reservation could be defended again");
+                        self.say("renewing the reservation works again");
                     }
                     trouble = None;
                     if let Some(reign) = self.state().reign.as_mut().filter(|reign| reign.number == number) {
@@ -330,7 +330,7 @@ impl Shared {
                         return self.lose(number, &format!("it could not be defended in time: {}", failure.message));
                     }
                     if trouble.is_none() {
-                        self.say(&format!("a defence failed and is tried again: {}", failure.message));
+                        self.say(&format!("renewing the reservation failed and will be retried: {}", failure.message));
                     }
                     trouble = Some(now_ms);
                 }
@@ -382,7 +382,7 @@ impl Shared {
                 Err(failure) => return Round::Trouble(failure),
             }
         }
-        Round::Trouble(Failure::new(win32::ERROR_BUSY, "the reservation changes all the time"))
+        Round::Trouble(Failure::new(win32::ERROR_BUSY, "the reservation keeps changing"))
     }
 
     fn lose(&self, number: u64, text: &str) {

@@ -93,7 +93,7 @@ fn every_step_is_said() {
         }
     };
     first.acquire(&store, TERMS, ignore(), || true).expect("free");
-    check(&first_says, &["nobody holds the reservation", "arbitration won after", "first defence"]);
+    check(&first_says, &["nobody holds the reservation", "arbitration won after", "for the first time"]);
     first.acquire(&store, TERMS, ignore(), || true).expect("an owner stays the owner");
     check(&first_says, &["holds the reservation already"]);
     second.acquire(&store, TERMS, ignore(), || true).expect_err("defended");

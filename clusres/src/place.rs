@@ -60,10 +60,7 @@ pub fn settle(place: Surroundings) -> Result<(), Failure> {
     } else {
         Err(Failure::new(
             win32::ERROR_INVALID_STATE,
-            format!(
-                "this process is settled as node {} already; start another process for {}",
-                settled.node, place.node
-            ),
+            format!("this process already belongs to node {}; start another process for {}", settled.node, place.node),
         ))
     }
 }

@@ -154,10 +154,7 @@ impl Program {
             running.is_stopping.store(true, Ordering::SeqCst);
             if !running.application.kill_and_wait(KILL_LIMIT) {
                 let noun = self.noun;
-                self.instance
-                    .context
-                    .log()
-                    .error(format_args!("the {noun} was killed but its process does not disappear"));
+                self.instance.context.log().error(format_args!("the {noun} was killed but its process has not exited"));
             }
         }
     }

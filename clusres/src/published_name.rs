@@ -73,7 +73,7 @@ impl PublishedName {
             Some(held) => Err(Failure::new(
                 win32::ERROR_INVALID_STATE,
                 format!(
-                    "{} is not registered any more (event 1196: it was removed from the shared directory); bring the resource online again",
+                    "{} is no longer registered (event 1196: it was removed from the shared directory); bring the resource online again",
                     held.record.name
                 ),
             )),
@@ -105,7 +105,7 @@ impl PublishedName {
             self.instance
                 .context
                 .log()
-                .warning(format_args!("the file of {} stays behind, without effect: {error}", held.record.name));
+                .warning(format_args!("the file of {} could not be removed (harmless): {error}", held.record.name));
         }
     }
 
@@ -152,7 +152,7 @@ fn check_name(name: &str, node: &str) -> Result<String, Failure> {
     } else if name.chars().count() > NAME_LIMIT {
         format!("it has more than {NAME_LIMIT} characters")
     } else if let Some(sign) = name.chars().find(|sign| !sign.is_ascii_graphic() || FORBIDDEN.contains(*sign)) {
-        format!("it has the sign `{sign}`")
+        format!("it contains the character `{sign}`")
     } else {
         if cluster_api::names::same(name, node) {
             return Err(Failure::new(
@@ -172,7 +172,7 @@ fn check_name(name: &str, node: &str) -> Result<String, Failure> {
 
 fn duplicate(name: &str, other: Option<&NameRecord>) -> Failure {
     let how = other.map_or_else(
-        || "another resource is just registering it".to_owned(),
+        || "another resource is registering it right now".to_owned(),
         |other| format!("resource {} on node {} has it", other.resource, other.node),
     );
     Failure::new(

@@ -90,7 +90,10 @@ impl Quorum {
     /// For Terminate: releases as well as it can.
     pub(crate) fn give_up(&self) {
         if let Err(failure) = self.release() {
-            self.log.warning(format_args!("the reservation stays behind and is not defended: {}", failure.message));
+            self.log.warning(format_args!(
+                "the reservation could not be released and is no longer defended: {}",
+                failure.message
+            ));
         }
     }
 

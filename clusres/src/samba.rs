@@ -198,7 +198,7 @@ fn login(shared_dir: &Path) -> Result<(String, String), Failure> {
         lines.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().to_owned())
     };
     value("username").zip(value("password")).ok_or_else(|| {
-        let text = format!("{} has no username and password; remove it, and it is made anew", path.display());
+        let text = format!("{} has no username and password; remove it and it will be created again", path.display());
         Failure::new(win32::ERROR_INVALID_DATA, text)
     })
 }

@@ -136,7 +136,7 @@ fn what_is_taken_away_is_noticed() {
     role.server().terminate();
     let taken = TcpListener::bind((address, u16::try_from(role.port).expect("a port"))).expect("free again");
     assert_eq!(role.server().online(), Outcome::Failed);
-    assert_logged(role.server(), &["cannot be had", "Port"]);
+    assert_logged(role.server(), &["cannot listen on", "Port"]);
     drop(taken);
     eventually("it serves again", || role.server().online() == Outcome::Online);
     role.server().terminate();

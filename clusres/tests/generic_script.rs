@@ -76,7 +76,7 @@ fn what_a_script_leaves_running_belongs_to_the_resource() {
         }
         assert_eq!(running.map(common::lives), [false; 3], "orderly: {is_orderly}");
     }
-    assert_logged(&resource, &["what the script has left running in the background is stopped"]);
+    assert_logged(&resource, &["stopping the background processes of the script"]);
 }
 
 #[test]

@@ -251,7 +251,7 @@ fn faults_beside_a_case_are_cases_of_their_own() {
         ("scribbled-handle", "nothing to complain about:"),
         ("leaks-keys", "left 3 registry keys open at Close"),
         ("closes-the-key-of-open", "closed the key that Open was given"),
-        ("bad-event", "which is no live event of this monitor"),
+        ("bad-event", "which is not an open event of this monitor"),
     ];
     for (misbehaviour, words) in cases {
         let failed = faults(misbehaviour, "online and offline");

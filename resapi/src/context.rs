@@ -176,7 +176,9 @@ impl FailureNotice {
         if let (Some(event), Some(host)) = (event, self.context.shared.host)
             && let Err(code) = host.set_event(event)
         {
-            let problem = format_args!("the host did not take the failure (error {code}): the next poll will");
+            let problem = format_args!(
+                "the failure could not be signalled to the host (error {code}): the next poll will report it"
+            );
             self.context.log().warning(problem);
         }
     }

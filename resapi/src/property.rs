@@ -138,7 +138,7 @@ impl Property {
             return Err(self.refuse(ERROR_INVALID_PARAMETER, "is read-only: leave it out"));
         }
         if !self.is_own_syntax(entry.syntax) {
-            let wanted = format!("has another type: send it as {:?}", self.format());
+            let wanted = format!("has the wrong type: send it as {:?}", self.format());
             return Err(self.refuse(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, &wanted));
         }
         if entry.data.is_empty() {
@@ -202,7 +202,7 @@ impl Property {
             | (Kind::List, Value::MultiSz(_))
             | (Kind::Bytes, Value::Binary(_)) => Ok(()),
             (Kind::Text { .. } | Kind::Expand { .. } | Kind::Number { .. } | Kind::List | Kind::Bytes, _) => {
-                Err(self.refuse(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, "has another type"))
+                Err(self.refuse(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, "has the wrong type"))
             }
         }
     }

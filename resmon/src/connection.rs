@@ -40,12 +40,12 @@ enum Refused {
     #[error("the handshake failed: {0}")]
     Frame(#[from] FrameError),
     #[error(
-        "the service ended the connection instead of a welcome: the token in {} is wrong, or was used before",
+        "the service closed the connection during the handshake: the token in {} is wrong, or was used before",
         crate::protocol::TOKEN_VARIABLE
     )]
     NotWelcome,
     #[error(
-        "the service began with another message than a welcome; it is another version than this monitor ({VERSION})"
+        "the first message of the service was not a welcome; its version differs from that of this monitor ({VERSION})"
     )]
     OtherMessage,
     #[error("{0}")]

@@ -195,7 +195,7 @@ impl Instance {
             match me.timed("Cancel", || opened.door.cancel(&opened.resid)) {
                 Some(0) => {}
                 Some(code) => me.note(Level::Warning, &format!("Cancel answered {}", named(code))),
-                None => me.note(Level::Information, "has no Cancel; what is under way runs to its end"),
+                None => me.note(Level::Information, "has no Cancel; the pending operation runs to completion"),
             }
             me.beside_returned(&mut lock(&me.inner));
         });
@@ -383,7 +383,7 @@ impl Instance {
         let before = inner.queue.len();
         inner.queue.retain(|job| !matches!(job, Job::Online(_) | Job::Offline(_)));
         if inner.queue.len() < before {
-            self.note(Level::Information, "a call that had not begun was overtaken by a newer request and is dropped");
+            self.note(Level::Information, "a call that had not begun was superseded by a newer request and is dropped");
         }
     }
 

@@ -225,7 +225,7 @@ impl InstanceState {
                 steps.push(self.tell_pending());
             }
             ERROR_EXCEPTION_IN_RESOURCE_CALL => {
-                let text = format!("{call} raised an exception; the cluster log has what the library said");
+                let text = format!("{call} raised an exception; see the library's messages in the cluster log");
                 return self.fail(Cause::Exception { call: call.into(), text });
             }
             code => {

@@ -94,7 +94,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             (Err(problem), _) => problem,
         },
         Some(other) => format!("{other} is not known"),
-        None => "what to do is missing".into(),
+        None => "--connect or guard is required".into(),
     };
     eprintln!(
         "resmon: {problem}\nusage: resmon --connect ADDRESS    be a Resource Monitor (started by the Cluster service)\n       resmon guard --pid-file FILE -- PROGRAM [ARGUMENT...]"
@@ -107,13 +107,13 @@ fn address(arguments: &mut impl Iterator<Item = OsString>) -> Result<SocketAddr,
     let word = arguments.next().ok_or("--connect needs an address, e.g. 127.0.0.1:5000")?;
     let address = word.to_str().and_then(|word| word.parse::<SocketAddr>().ok());
     let address =
-        address.ok_or_else(|| format!("{} is no address; write it like 127.0.0.1:5000", word.to_string_lossy()))?;
+        address.ok_or_else(|| format!("{} is not an address; write it like 127.0.0.1:5000", word.to_string_lossy()))?;
     if !address.ip().is_loopback() {
         return Err(format!("{address} is not on this computer; a monitor talks to the service of its own node only"));
     }
     match arguments.next() {
         None => Ok(address),
-        Some(more) => Err(format!("{} is too much", more.to_string_lossy())),
+        Some(more) => Err(format!("unexpected argument {}", more.to_string_lossy())),
     }
 }
 
@@ -137,8 +137,8 @@ mod tests {
         check(&["127.0.0.1:80"], Ok("127.0.0.1:80"));
         check(&["[::1]:80"], Ok("[::1]:80"));
         check(&[], Err("needs an address"));
-        check(&["localhost"], Err("no address"));
+        check(&["localhost"], Err("not an address"));
         check(&["10.0.0.1:80"], Err("own node only"));
-        check(&["127.0.0.1:80", "x"], Err("too much"));
+        check(&["127.0.0.1:80", "x"], Err("unexpected argument"));
     }
 }

@@ -57,7 +57,8 @@ impl LocalRegistry {
         let _alone = self.lock()?;
         let mut hive = self.load()?;
         let wrong = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
-        let batch = reg_text::import(&clustered(text)).map_err(|error| wrong(format!("a checkpoint: {error}")))?;
+        let batch = reg_text::import(&clustered(text))
+            .map_err(|error| wrong(format!("the checkpoint cannot be parsed: {error}")))?;
         if hive.key(key).is_some() {
             hive.apply(&Batch::at("").delete_tree(key), FileTime(0)).map_err(|error| wrong(error.to_string()))?;
         }
@@ -76,7 +77,7 @@ impl LocalRegistry {
             Err(error) => return Err(error),
         };
         let wrong = |why: String| {
-            io::Error::new(io::ErrorKind::InvalidData, format!("{}: {why}; mend the file", self.file.display()))
+            io::Error::new(io::ErrorKind::InvalidData, format!("{}: {why}; fix the file", self.file.display()))
         };
         let text = reg_text::decode(&bytes).map_err(|error| wrong(error.to_string()))?;
         let batch = reg_text::import(&clustered(&text)).map_err(|error| wrong(error.to_string()))?;
@@ -148,7 +149,7 @@ mod tests {
         for text in ["nonsense", "Windows Registry Editor Version 5.00\r\n[HKEY_USERS\\x]\r\n"] {
             std::fs::write(&file, text).expect("writable");
             let error = registry.take("Software").expect_err("not understood");
-            assert!(error.to_string().contains("mend the file"), "{error}");
+            assert!(error.to_string().contains("fix the file"), "{error}");
             assert!(registry.restore("Software", TEXT).is_err());
             assert_eq!(std::fs::read_to_string(&file).expect("readable"), text);
         }

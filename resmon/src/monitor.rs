@@ -192,7 +192,7 @@ impl Monitor {
             self.outbox.push(FromMonitor::Status { resource, generation, status });
         };
         if self.is_ending.load(Ordering::SeqCst) {
-            return failed("this monitor is ending; ask its successor".into());
+            return failed("this monitor is shutting down; try again when it has been replaced".into());
         }
         let mut instances = lock(&self.instances);
         if let Some(instance) = instances.get(&resource) {
@@ -438,7 +438,7 @@ impl Monitor {
 
     fn look_whether_silent(&self) {
         if self.is_service_silent() {
-            let why = "the Cluster service does not answer any more";
+            let why = "the Cluster service no longer responds";
             self.all().iter().for_each(|instance| instance.give_up_device(why));
         }
     }
@@ -471,7 +471,7 @@ impl Monitor {
         let monitor = Arc::clone(self);
         let body = move || monitor.guard(work);
         if let Err(error) = std::thread::Builder::new().name(name.into()).stack_size(STACK_BYTES).spawn(body) {
-            self.fail(&format!("cannot start a thread ({error}); the monitor cannot keep its promises and ends"));
+            self.fail(&format!("cannot start a thread ({error}); the monitor cannot continue safely and exits"));
         }
     }
 

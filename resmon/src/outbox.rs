@@ -219,7 +219,7 @@ impl Outbox {
         self.note(
             Level::Error,
             None,
-            &format!("a message of {bytes} bytes is over the limit of a frame and was not sent"),
+            &format!("a message of {bytes} bytes exceeds the frame size limit and was not sent"),
         );
     }
 }

@@ -32,7 +32,8 @@ mod system {
 
     /// Tells the built-in types where they are.
     pub(crate) fn settle(node: String, shared_dir: PathBuf, run_dir: PathBuf) -> Result<(), String> {
-        let guard = std::env::current_exe().map_err(|error| format!("cannot find the own executable: {error}"))?;
+        let guard =
+            std::env::current_exe().map_err(|error| format!("cannot find the path of this executable: {error}"))?;
         let place = clusres::place::Surroundings { node, shared_dir, run_dir, guard };
         clusres::place::settle(place).map_err(|failure| failure.message)
     }
@@ -99,7 +100,8 @@ mod system {
 
     /// Tells the built-in types where they are.
     pub(crate) fn settle(node: String, shared_dir: PathBuf, _run_dir: PathBuf) -> Result<(), String> {
-        let own = std::env::current_exe().map_err(|error| format!("cannot find the own executable: {error}"))?;
+        let own =
+            std::env::current_exe().map_err(|error| format!("cannot find the path of this executable: {error}"))?;
         let (shared_dir, program) = (own_path(&shared_dir), own.display().to_string());
         generic_service::settle(generic_service::Surroundings { node, shared_dir, program, system: &Windows });
         Ok(())

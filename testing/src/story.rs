@@ -56,7 +56,7 @@ pub fn play(text: &str, types: &[String], library: &Path, patience: Duration) ->
         let done = catch_unwind(AssertUnwindSafe(|| {
             let nodes = match words.first().map(String::as_str) {
                 Some("nodes") if cluster.is_none() => words.get(1).and_then(|count| count.parse().ok()),
-                Some("nodes") => panic!("'nodes' is the first line"),
+                Some("nodes") => panic!("'nodes' must be the first line"),
                 Some(_) | None => None,
             };
             if cluster.is_none() {
@@ -71,7 +71,11 @@ pub fn play(text: &str, types: &[String], library: &Path, patience: Duration) ->
             let text = panic.downcast_ref::<String>().cloned();
             let text = text.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
             let (line, written) = (at + 1, written.to_owned());
-            return Err(Failure { line, written, text: text.unwrap_or_else(|| "it panicked without a word".into()) });
+            return Err(Failure {
+                line,
+                written,
+                text: text.unwrap_or_else(|| "it panicked without a message".into()),
+            });
         }
     }
     Ok(cluster.map(|cluster| cluster.log()).unwrap_or_default())
@@ -100,7 +104,8 @@ fn step(cluster: &mut Cluster, words: &[String], line: &str) {
     }
 }
 
-const FAULT: &str = "write: fault RESOURCE ENTRY-POINT fail CODE | hang | lie | delay SECONDS, and perhaps: once";
+const FAULT: &str =
+    "write: fault RESOURCE ENTRY-POINT fail CODE | hang | lie | delay SECONDS, optionally followed by: once";
 
 /// Numbers are tried as numbers first: a text does not say what its property wants to be.
 fn set(cluster: &mut Cluster, resource: &str, name: &str, value: &str) {
@@ -122,13 +127,14 @@ fn entry_point(word: &str) -> EntryPoint {
         EntryPoint::ResourceControl,
     ];
     let found = all.into_iter().find(|entry| entry.name() == word);
-    found.unwrap_or_else(|| panic!("'{word}' is no entry point; there are {}", all.map(EntryPoint::name).join(", ")))
+    found
+        .unwrap_or_else(|| panic!("'{word}' is not an entry point; there are {}", all.map(EntryPoint::name).join(", ")))
 }
 
 fn fault(words: &[String]) -> (Fault, bool) {
     let once = words.last().is_some_and(|word| word == "once");
     let words: Vec<&str> = words.iter().map(String::as_str).take(words.len() - usize::from(once)).collect();
-    let number = |text: &str| text.parse::<u32>().unwrap_or_else(|_| panic!("{text:?} is no number. {FAULT}"));
+    let number = |text: &str| text.parse::<u32>().unwrap_or_else(|_| panic!("{text:?} is not a number. {FAULT}"));
     let fault = match words[..] {
         ["fail", code] => Fault::Fail(number(code)),
         ["hang"] => Fault::Hang,

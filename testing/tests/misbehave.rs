@@ -59,7 +59,7 @@ const CASES: &[(&str, Act, &[&str])] = &[
     ("null-status", Act::Online, &["SetResourceStatus with a NULL status"]),
     ("closes-the-key-of-open", Act::Reopen, &["closed the key that Open was given"]),
     ("leaks-keys", Act::Delete, &["left 3 registry keys open at Close"]),
-    ("bad-event", Act::Online, &["bad-event", "which is no live event of this monitor"]),
+    ("bad-event", Act::Online, &["bad-event", "which is not an open event of this monitor"]),
     ("forbidden-call-in-online", Act::Online, &["called OnlineClusterResource in Online"]),
     ("forbidden-call-on-worker", Act::Online, &["called MoveClusterGroup on a worker"]),
     ("writes-registry-in-online", Act::Online, &["called ClusterRegSetValue in Online"]),

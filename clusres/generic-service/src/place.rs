@@ -50,6 +50,6 @@ pub fn settle(place: Surroundings) {
 /// # Errors
 /// 5023 when nobody has said it.
 pub(crate) fn current() -> Result<&'static Surroundings, Failure> {
-    let missing = || Failure::new(win32::ERROR_INVALID_STATE, "this monitor was not told on which node it is");
+    let missing = || Failure::new(win32::ERROR_INVALID_STATE, "this monitor was not given the name of its node");
     SETTLED.get().ok_or_else(missing)
 }

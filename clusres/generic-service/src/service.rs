@@ -62,7 +62,7 @@ impl ResourceType for GenericService {
                     return Ok(());
                 }
                 ServiceState::Running | ServiceState::Stopped | ServiceState::StopPending => {
-                    let text = format!("the service {} ended instead of running; see its own log", self.name());
+                    let text = format!("the service {} stopped while starting; see its own log", self.name());
                     return Err(Failure::new(ABORTED, text));
                 }
                 ServiceState::StartPending
@@ -89,7 +89,7 @@ impl ResourceType for GenericService {
             | ServiceState::ContinuePending
             | ServiceState::PausePending
             | ServiceState::Paused => {
-                Err(Failure::new(NOT_ACTIVE, format!("the service {} does not run any more", self.name())))
+                Err(Failure::new(NOT_ACTIVE, format!("the service {} is no longer running", self.name())))
             }
         }
     }
@@ -139,9 +139,8 @@ impl GenericService {
     }
 
     fn service(&self) -> Result<Service, Failure> {
-        let manager = ServiceManager::local_computer(None::<&str>, ServiceManagerAccess::CONNECT).map_err(|error| {
-            self.failed("cannot be looked for: the service control manager does not answer", &error)
-        })?;
+        let manager = ServiceManager::local_computer(None::<&str>, ServiceManagerAccess::CONNECT)
+            .map_err(|error| self.failed("cannot be opened: the service control manager does not answer", &error))?;
         let access =
             ServiceAccess::QUERY_STATUS | ServiceAccess::QUERY_CONFIG | ServiceAccess::START | ServiceAccess::STOP;
         manager
@@ -157,7 +156,7 @@ impl GenericService {
     }
 
     fn state(&self, service: &Service) -> Result<ServiceStatus, Failure> {
-        service.query_status().map_err(|error| self.failed("does not tell its state", &error))
+        service.query_status().map_err(|error| self.failed("cannot be queried for its state", &error))
     }
 
     /// Stops what runs already, to start it as a resource.
@@ -169,7 +168,7 @@ impl GenericService {
         // Wine calls a service running whose process was ended, and starts it anew all the same.
         let process = status.process_id.and_then(|number| self.place.system.open_process(number));
         if process.is_none_or(|process| process.has_ended()) {
-            self.context.log().info("the process of the service had ended without a word; it is started anew");
+            self.context.log().info("the process of the service had exited unexpectedly; starting it again");
             return Ok(());
         }
         self.context.log().info("the service runs already; it is stopped first, to be started as a resource");
@@ -179,7 +178,8 @@ impl GenericService {
     /// Starts the service with its words; with UseNetworkName under the name that it depends on.
     fn start(&self, service: &Service) -> Result<(), Failure> {
         let words = arguments::split(&self.context.properties().text("StartupParameters"));
-        let config = service.query_config().map_err(|error| self.failed("does not tell its command", &error))?;
+        let config =
+            service.query_config().map_err(|error| self.failed("cannot be queried for its command line", &error))?;
         let found = config.executable_path.to_string_lossy().into_owned();
         // A monitor that died in the middle of a start has left its own command behind.
         let left = command::parts(&found).map(|(_, real)| real.to_owned());
@@ -221,7 +221,9 @@ impl GenericService {
             if !is_told {
                 match service.stop() {
                     Ok(_) => is_told = true,
-                    Err(error) if Instant::now() > end => return Err(self.failed("takes no order to stop", &error)),
+                    Err(error) if Instant::now() > end => {
+                        return Err(self.failed("does not accept the stop request", &error));
+                    }
                     Err(_) => {}
                 }
             }

@@ -41,7 +41,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
     let guard = match std::env::current_exe() {
         Ok(guard) => guard,
         Err(error) => {
-            eprintln!("this program does not find itself: {error}");
+            eprintln!("cannot find the path of this executable: {error}");
             return clusres::guard::EXIT_NOT_STARTED;
         }
     };

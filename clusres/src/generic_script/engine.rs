@@ -237,7 +237,7 @@ fn grant(instance: &Instance, wish: &[&str]) -> Result<String, Failure> {
             parameters.set_value(name, &number.map_or_else(|| Value::Sz((*text).to_owned()), Value::Dword))?;
             ok()
         }
-        _ => Err(Failure::new(win32::ERROR_INVALID_DATA, "the script host says what nobody understands")),
+        _ => Err(Failure::new(win32::ERROR_INVALID_DATA, "the script host sent a malformed message")),
     }
 }
 

@@ -43,7 +43,7 @@ impl ResourceType for StandIn {
         let stand_in = StandIn { context, runs: Mutex::default() };
         // Without a folder it waits for its properties; they are checked by Online.
         if stand_in.folder().is_dir() && stand_in.manner()?.cannot_open {
-            let text = "it was told not to be openable, as if its library could not be loaded";
+            let text = "Open was told to fail, as if its library could not be loaded";
             return Err(Failure::new(win32::ERROR_MOD_NOT_FOUND, text));
         }
         Ok(stand_in)

@@ -102,7 +102,12 @@ pub fn change<T>(folder: &Path, change: impl FnOnce(&mut Manner) -> T) -> io::Re
 fn parse(text: &str) -> io::Result<Manner> {
     let mut manner = Manner::default();
     for line in text.lines() {
-        let fault = || io::Error::new(io::ErrorKind::InvalidData, format!("'{line}' is no line of a manner"));
+        let fault = || {
+            io::Error::new(
+                io::ErrorKind::InvalidData,
+                format!("'{line}' is not a valid setting of a stand-in resource"),
+            )
+        };
         let (word, number) = line.split_once(' ').ok_or_else(fault)?;
         let number: u64 = number.parse().map_err(|_| fault())?;
         let times = u32::try_from(number).unwrap_or(u32::MAX);

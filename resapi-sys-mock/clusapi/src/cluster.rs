@@ -175,7 +175,7 @@ exports! {
         member.order(Order::SetNetworkPriorities { networks }, String::new()).map(drop)
     }
 
-    notes "the progress is not told: it is one step"
+    notes "progress is not reported: it is one step"
     fn ClusterUpgradeFunctionalLevel(
         cluster: HCLUSTER, perform: BOOL, _progress: PCLUSTER_UPGRADE_PROGRESS_CALLBACK, _argument: *const std::ffi::c_void
     ) -> Code {

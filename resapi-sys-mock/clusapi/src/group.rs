@@ -78,13 +78,13 @@ exports! {
         online(group, node, 0, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OnlineClusterGroupEx(group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         bytes(input, size)?;
         online(group, node, flags, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OnlineClusterGroupEx2(
         group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
     ) -> Code {
@@ -96,13 +96,13 @@ exports! {
         offline(group, 0, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OfflineClusterGroupEx(group: HGROUP, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         bytes(input, size)?;
         offline(group, flags, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OfflineClusterGroupEx2(group: HGROUP, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR) -> Code {
         bytes(input, size)?;
         offline(group, flags, text_or_empty(reason))
@@ -112,13 +112,13 @@ exports! {
         move_to(group, node, 0, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn MoveClusterGroupEx(group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         bytes(input, size)?;
         move_to(group, node, flags, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn MoveClusterGroupEx2(
         group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
     ) -> Code {

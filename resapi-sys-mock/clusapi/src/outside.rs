@@ -65,7 +65,7 @@ exports! {
         Err(REFUSED)
     }
 
-    refuses "a node joins by itself (cluster-svc run --join); no service can start it from afar"
+    refuses "a node joins by itself (cluster-svc run --join); no service can start it remotely"
     fn AddClusterNode(
         cluster: HCLUSTER, name: LPCWSTR, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
     ) -> Handle {
@@ -74,7 +74,7 @@ exports! {
         Err(REFUSED)
     }
 
-    refuses "a node joins by itself (cluster-svc run --join); no service can start it from afar"
+    refuses "a node joins by itself (cluster-svc run --join); no service can start it remotely"
     fn AddClusterNodeEx(
         cluster: HCLUSTER, name: LPCWSTR, _flags: DWORD, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
         _argument: *const c_void
@@ -161,7 +161,7 @@ exports! {
         Err(REFUSED)
     }
 
-    refuses "who has the token of the cluster has full access; there are no accounts to grant it to"
+    refuses "clients with the token of the cluster have full access; there are no accounts to grant it to"
     fn ClusterSetAccountAccess(cluster: HCLUSTER, sid: LPCWSTR, _access: DWORD, _control: DWORD) -> Code {
         handles::cluster(cluster)?;
         text(sid)?;

@@ -71,13 +71,13 @@ exports! {
         online(resource, 0, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OnlineClusterResourceEx(resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         bytes(input, size)?;
         online(resource, flags, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS counts; the input buffer is ignored"
     fn OnlineClusterResourceEx2(
         resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
     ) -> Code {
@@ -89,13 +89,13 @@ exports! {
         offline(resource, 0, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS and FORCE_WITH_TERMINATION count; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS and FORCE_WITH_TERMINATION count; the input buffer is ignored"
     fn OfflineClusterResourceEx(resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
         bytes(input, size)?;
         offline(resource, flags, String::new())
     }
 
-    notes "of the flags only IGNORE_RESOURCE_STATUS and FORCE_WITH_TERMINATION count; the input buffer is not looked at"
+    notes "of the flags only IGNORE_RESOURCE_STATUS and FORCE_WITH_TERMINATION count; the input buffer is ignored"
     fn OfflineClusterResourceEx2(
         resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
     ) -> Code {
@@ -111,12 +111,12 @@ exports! {
         on(resource, |resource| Order::FailResource { resource }, text_or_empty(reason))
     }
 
-    notes "flags are not looked at; it is failed once, and restarts by its own policy"
+    notes "flags are ignored; it is failed once, and restarts by its own policy"
     fn RestartClusterResource(resource: HRESOURCE, _flags: DWORD) -> Code {
         restart(resource, String::new())
     }
 
-    notes "flags are not looked at; it is failed once, and restarts by its own policy"
+    notes "flags are ignored; it is failed once, and restarts by its own policy"
     fn RestartClusterResourceEx(resource: HRESOURCE, _flags: DWORD, reason: LPCWSTR) -> Code {
         restart(resource, text_or_empty(reason))
     }
@@ -133,12 +133,12 @@ exports! {
         regroup(resource, group, String::new())
     }
 
-    notes "flags are not looked at"
+    notes "flags are ignored"
     fn ChangeClusterResourceGroupEx(resource: HRESOURCE, group: HGROUP, _flags: u64) -> Code {
         regroup(resource, group, String::new())
     }
 
-    notes "flags are not looked at"
+    notes "flags are ignored"
     fn ChangeClusterResourceGroupEx2(resource: HRESOURCE, group: HGROUP, _flags: u64, reason: LPCWSTR) -> Code {
         regroup(resource, group, text_or_empty(reason))
     }

@@ -76,13 +76,13 @@ unsafe fn crypt(
 exports! {
     EXPORTS;
 
-    notes "name and type of the provider are not looked at: the cluster encrypts with XChaCha20-Poly1305"
+    notes "name and type of the provider are ignored: the cluster encrypts with XChaCha20-Poly1305"
     fn OpenClusterCryptProvider(resource: LPCWSTR, provider: *const c_char, _kind: DWORD, flags: DWORD) -> Handle {
         need(provider)?;
         open(text(resource)?, String::new(), flags)
     }
 
-    notes "name and type of the provider are not looked at: the cluster encrypts with XChaCha20-Poly1305"
+    notes "name and type of the provider are ignored: the cluster encrypts with XChaCha20-Poly1305"
     fn OpenClusterCryptProviderEx(
         resource: LPCWSTR, key: LPCWSTR, provider: *const c_char, _kind: DWORD, flags: DWORD
     ) -> Handle {
@@ -95,7 +95,7 @@ exports! {
         closed.map(drop).ok_or(ERROR_INVALID_HANDLE)
     }
 
-    notes "whoever may change the cluster can have it decrypted; the registry, exports and checkpoints say nothing"
+    notes "whoever may change the cluster can have it decrypted; the registry, exports and checkpoints reveal nothing"
     fn ClusterEncrypt(
         provider: HCLUSCRYPTPROVIDER, data: *const u8, size: DWORD, output: *mut *mut u8, output_size: *mut DWORD
     ) -> Code {

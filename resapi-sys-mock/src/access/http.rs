@@ -76,7 +76,7 @@ impl Head {
         // What follows must stay in the stream, so it is read one by one.
         while !head.ends_with(b"\r\n\r\n") {
             if head.len() >= MAX_HEAD_BYTES {
-                return Err(Error::other("the head of the answer does not end"));
+                return Err(Error::other("the headers of the HTTP response do not end"));
             }
             stream.read_exact(&mut byte)?;
             head.push(byte[0]);

@@ -141,7 +141,7 @@ fn ask(stream: &mut TcpStream, address: &str) -> Result<String> {
     if shown != proof(&token, port, &word) {
         return Err(denied(format!(
             "whatever listens at {address} does not know the token in {file}, so it is not the cluster that it says it is, or \
-             the port is passed on from another one. It was told nothing. If you trust it, set {TOKEN_VARIABLE}"
+             the port is forwarded from another one. No token was sent to it. If you trust it, set {TOKEN_VARIABLE}"
         )));
     }
     Ok(token)

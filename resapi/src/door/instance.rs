@@ -172,7 +172,7 @@ impl Instance {
             Way::Offline => guarded("offline", || self.resource().offline(&progress)).and_then(|result| result),
         };
         if run.is_unheard() {
-            self.context.log().info(format_args!("{} was given up: a stop was requested", way.name()));
+            self.context.log().info(format_args!("{} was aborted: a stop was requested", way.name()));
             return;
         }
         let (state, event) = match (way, done) {
@@ -244,7 +244,7 @@ impl Instance {
         }
         if run.is_some_and(|run| !run.wait_for_end(STOP_WAIT)) {
             self.context.log().warning(
-                "the resource type does not stop its Online or Offline after Terminate: make it look at Progress",
+                "the resource type does not stop its Online or Offline after Terminate: make it check Progress::is_stop_requested",
             );
         }
         self.work().is_in_service = false;
@@ -274,7 +274,7 @@ impl Instance {
         // Other nodes may have set the properties since this one opened the resource, which was never online here.
         let is_in_service = self.work().is_in_service;
         if let Err(failure) = if is_in_service { Ok(()) } else { self.context.properties().refresh() } {
-            self.context.log().warning(format_args!("Arbitrate goes on with the former properties: {failure}"));
+            self.context.log().warning(format_args!("Arbitrate continues with the previous properties: {failure}"));
         }
         self.answer("Arbitrate", |resource| resource.arbitrate(lost))
     }

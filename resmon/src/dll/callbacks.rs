@@ -159,7 +159,7 @@ pub(crate) fn watch(resource: &Arc<dyn ResourceSide>, handle: RESOURCE_HANDLE, e
         Ok(()) => true,
         Err(_) => {
             let text = format!(
-                "supplied the event handle {event:#x}, which is no live event of this monitor; LooksAlive is polled instead. Make events with CreateEvent of the host table and keep them open while online"
+                "supplied the event handle {event:#x}, which is not an open event of this monitor; LooksAlive is polled instead. Make events with CreateEvent of the host table and keep them open while online"
             );
             resource.complain(Level::Warning, &text);
             false
@@ -180,7 +180,7 @@ fn with_resource<R>(handle: RESOURCE_HANDLE, call: &str, work: impl FnOnce(&Arc<
         Ok(result) => Some(result),
         Err(_) => {
             if let Some(monitor) = monitor() {
-                monitor.fatal(&format!("{call} of {} met a fault of the monitor itself", resource.dll_name()));
+                monitor.fatal(&format!("{call} of {} hit an internal error of the monitor", resource.dll_name()));
             }
             None
         }

@@ -330,7 +330,7 @@ fn ask(call: RegistryCall) -> Result<RegistryAnswer, u32> {
 fn refused(handle: usize, bad: &BadHandle) -> u32 {
     let which = match bad {
         BadHandle::Stale(name) => format!("was {name} and is closed"),
-        BadHandle::Unknown => "is none that is open".into(),
+        BadHandle::Unknown => "is not an open handle".into(),
     };
     complain(Level::Error, &format!("used the handle {handle:#x}, which {which}; refused"));
     ERROR_INVALID_HANDLE

@@ -385,7 +385,7 @@ fn foreign(header: &[u8]) -> Option<String> {
         () if elf && cfg!(all(unix, not(target_os = "macos"))) => foreign_elf(header),
         () if windows => Some("a Windows DLL; this monitor is not a Windows program. Register it for a monitor under Wine, or build it for this system".into()),
         () if elf || mach => Some("a library of another operating system; build it for this one".into()),
-        () => Some("no library at all: it has neither the header of a shared library of this system nor of any other known".into()),
+        () => Some("not a library: its header matches no known format of shared libraries".into()),
     }
 }
 
@@ -397,7 +397,7 @@ fn foreign_elf(header: &[u8]) -> Option<String> {
     const SHARED_OBJECT: u16 = 3;
     let number = |at: usize| header.get(at..at + 2).map(|two| u16::from_le_bytes([two[0], two[1]]));
     let (Some(class), Some(kind), Some(machine)) = (header.get(CLASS), number(KIND), number(MACHINE)) else {
-        return Some("cut short: it ends inside its header. Copy it again".into());
+        return Some("truncated: it ends inside its header. Copy it again".into());
     };
     let own_class = if cfg!(target_pointer_width = "64") { 2 } else { 1 };
     let own_machine = match std::env::consts::ARCH {
@@ -415,7 +415,7 @@ fn foreign_elf(header: &[u8]) -> Option<String> {
         ));
     }
     (kind != SHARED_OBJECT)
-        .then(|| format!("no shared library (ELF type {kind}); link it with -shared -fPIC, or as a cdylib"))
+        .then(|| format!("not a shared library (ELF type {kind}); link it with -shared -fPIC, or as a cdylib"))
 }
 
 /// The whole story of a loader error: the interesting part is in its source.
@@ -454,11 +454,11 @@ mod tests {
             let what = foreign(header).unwrap_or_default();
             assert!(what.contains(word), "{what} should say {word}");
         };
-        check(b"", "no library at all");
-        check(b"#!/bin/sh\n", "no library at all");
+        check(b"", "not a library");
+        check(b"#!/bin/sh\n", "not a library");
         check(b"MZ\x90\0", "a Windows DLL");
         check(&[0xcf, 0xfa, 0xed, 0xfe, 0, 0], "another operating system");
-        check(b"\x7fELF\x02\x01", "cut short");
+        check(b"\x7fELF\x02\x01", "truncated");
         let own = std::fs::read(std::env::current_exe().expect("a test is a file")).expect("readable");
         let mut header = own[..64].to_vec();
         header[16] = 3;

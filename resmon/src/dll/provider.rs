@@ -239,7 +239,7 @@ fn start(startup: Startup, spec: &TypeSpec) -> Result<LoadedType, LoadError> {
 fn refusal(spec: &TypeSpec, code: u32, min: u32, max: u32) -> String {
     let remedy = match code {
         ERROR_CLUSTER_RESNAME_NOT_FOUND => "the library does not know a type of this name; compare the name of the resource type with the library's own".into(),
-        ERROR_REVISION_MISMATCH => format!("the library does not speak a version from {min:#x} to {max:#x}; get a newer one"),
+        ERROR_REVISION_MISMATCH => format!("the library does not support an interface version from {min:#x} to {max:#x}; get a newer one"),
         _ => "see the lines of the library in the cluster log".into(),
     };
     format!("Startup of {} for the type {:?} answered {}: {remedy}", spec.dll_name, spec.name, named(code))

@@ -162,6 +162,6 @@ fn end_together() {
             && AssignProcessToJobObject(job, GetCurrentProcess()) != 0
     };
     if !is_bound {
-        eprintln!("resmon: no job can be made: error {}", super::windows::last_error());
+        eprintln!("resmon: cannot create a job object: error {}", super::windows::last_error());
     }
 }

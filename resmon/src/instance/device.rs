@@ -47,7 +47,7 @@ impl Instance {
         }
         self.tell(generation, Status::Arbitrated { code });
         if self.monitor.is_service_silent() {
-            self.give_up_device("the Cluster service has fallen silent during Arbitrate");
+            self.give_up_device("the Cluster service stopped responding during Arbitrate");
         }
     }
 

@@ -187,7 +187,7 @@ fn failures_terminate_first_and_are_told_afterwards() {
         Phase::Failed,
         &[
             "terminate",
-            "2 Failed(Exception { call: \"Online\", text: \"Online raised an exception; the cluster log has what the library said\" })",
+            "2 Failed(Exception { call: \"Online\", text: \"Online raised an exception; see the library's messages in the cluster log\" })",
         ],
     );
     check(
@@ -217,7 +217,7 @@ fn failures_terminate_first_and_are_told_afterwards() {
 fn numbers_that_are_no_state() {
     for number in [0, 1, 5, 77, 128, 131, i32::MAX, i32::MIN] {
         let failed = format!(
-            "2 Failed(Misbehaved {{ call: \"Online\", text: \"reported state {number}, which is no state a resource can report\" }})"
+            "2 Failed(Misbehaved {{ call: \"Online\", text: \"reported state {number}, which is not a state that a resource can report\" }})"
         );
         check(
             &[Online(2), Returns(997), Reports(number, 1), TerminateReturns],

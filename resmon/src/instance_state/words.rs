@@ -24,7 +24,7 @@ pub(super) fn overtaken(code: u32) -> Step {
 pub(super) fn misbehaved(call: &str, number: i32) -> Cause {
     Cause::Misbehaved {
         call: call.into(),
-        text: format!("reported state {number}, which is no state a resource can report"),
+        text: format!("reported state {number}, which is not a state that a resource can report"),
     }
 }
 

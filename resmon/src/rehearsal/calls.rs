@@ -206,9 +206,10 @@ impl Instance {
         let (since, began) = (inner.now, Instant::now());
         inner.calls.push(Call { entry, since, began, is_given_up, is_told: false, late: None, delay_ms });
         if let Some(fault) = fault {
-            inner
-                .told
-                .push(Told::Line(Level::Information, format!("{}: a fault of the test, {fault:?}", entry.name())));
+            inner.told.push(Told::Line(
+                Level::Information,
+                format!("{}: fault injected by the test, {fault:?}", entry.name()),
+            ));
         }
         match fault {
             Some(Fault::Hang) => return,
@@ -340,7 +341,7 @@ impl Instance {
         let door = self.library.door()?;
         let side: std::sync::Weak<dyn ResourceSide> = self.me.clone();
         let full = |what: &str| {
-            let message = format!("too many {what} in one program of tests: end clusters that are no longer needed");
+            let message = format!("too many {what} in one test program: drop clusters that are no longer needed");
             LoadError { code: ERROR_NOT_ENOUGH_MEMORY, message }
         };
         let handle = handles::give_resource(side).ok_or_else(|| full("resources"))?;

@@ -270,7 +270,8 @@ impl Instance {
             }
         }
         for what in given_up {
-            let text = format!("{what} has taken {} ms of real time: time goes on without it", patience.as_millis());
+            let text =
+                format!("{what} has taken {} ms of real time: virtual time goes on without it", patience.as_millis());
             inner.told.push(Told::Line(Level::Warning, text));
         }
         left
@@ -437,7 +438,7 @@ impl ResourceSide for Instance {
     }
 
     fn embedded_failure(&self, code: u32) {
-        self.complain(Level::Warning, &format!("what runs inside has failed, code {code}"));
+        self.complain(Level::Warning, &format!("the application inside the resource has failed, code {code}"));
     }
 
     fn failure_signalled(&self, code: u32) {

@@ -72,7 +72,7 @@ fn a_registry_that_cannot_be_understood_is_said_and_the_resource_comes_online_al
     std::fs::write(&file, "nonsense").expect("writable");
     assert_eq!(service.ask(1, EntryPoint::Online), Status::Online);
     let line = service.log_line("cannot be restored");
-    assert!(line.contains("Software\\App") && line.contains("event 1024") && line.contains("mend the file"), "{line}");
+    assert!(line.contains("Software\\App") && line.contains("event 1024") && line.contains("fix the file"), "{line}");
     assert_eq!(std::fs::read_to_string(&file).expect("there"), "nonsense");
     service.shut_down();
 }

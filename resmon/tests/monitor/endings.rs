@@ -117,10 +117,10 @@ fn check_command(arguments: &[&str], token: Option<&str>, expected: i32, words: 
 
 #[test]
 fn a_wrong_command_line_is_explained() {
-    check_command(&[], None, 64, "what to do is missing");
+    check_command(&[], None, 64, "--connect or guard is required");
     check_command(&["--help-me"], None, 64, "usage: resmon --connect ADDRESS");
     check_command(&["--connect", "127.0.0.1:1"], None, 64, TOKEN_VARIABLE);
-    check_command(&["--connect", "example"], Some("t"), 64, "is no address");
+    check_command(&["--connect", "example"], Some("t"), 64, "is not an address");
     check_command(&["guard"], None, 64, "usage: guard");
 }
 
@@ -141,7 +141,7 @@ fn a_monitor_that_is_not_let_in_says_why() {
         }
     });
     check_command(&["--connect", &address], Some("old"), 2, "was used before");
-    check_command(&["--connect", &address], Some("t"), 2, "another version");
+    check_command(&["--connect", &address], Some("t"), 2, "version differs");
     for _ in 0..2 {
         assert_eq!(heard.recv_timeout(PATIENCE), Ok(true));
     }

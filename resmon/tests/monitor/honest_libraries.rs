@@ -139,7 +139,7 @@ fn files_that_are_no_resource_library_are_refused_with_a_remedy() {
     let dir = tempfile::tempdir().expect("a folder for the test");
     let text = dir.path().join("notes.dll");
     std::fs::write(&text, "this is no library").expect("writable");
-    check_refused(&text, 193, &["notes.dll", "no library at all"]);
+    check_refused(&text, 193, &["notes.dll", "not a library"]);
     let torn = dir.path().join("torn.so");
     let whole = std::fs::read(counter()).expect("it was built");
     std::fs::write(&torn, &whole[..200]).expect("writable");

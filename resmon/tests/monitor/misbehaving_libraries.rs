@@ -31,7 +31,7 @@ fn an_error_a_wrong_status_and_a_checkpoint_that_does_not_grow_are_failures() {
     let refused =
         Cause::CallFailed { call: "Online".into(), code: 5, message: "Online answered 5 (ERROR_ACCESS_DENIED)".into() };
     check_online("refuses", timing(), Status::Failed(refused)).shut_down();
-    let text = "reported state 77, which is no state a resource can report".into();
+    let text = "reported state 77, which is not a state that a resource can report".into();
     let nonsense = Cause::Misbehaved { call: "Online".into(), text };
     check_online("wrong-status", timing(), Status::Failed(nonsense)).shut_down();
     let limit_ms = 200;
@@ -136,7 +136,7 @@ fn a_slow_call_is_told() {
 #[test]
 fn an_event_handle_that_is_none_leaves_the_resource_to_its_polls() {
     let mut service = check_online("bad-event", timing(), Status::Online);
-    service.log_line("which is no live event of this monitor");
+    service.log_line("which is not an open event of this monitor");
     service.log_line("LooksAlive");
     service.shut_down();
 }

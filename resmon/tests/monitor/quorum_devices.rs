@@ -28,7 +28,7 @@ fn check_silence(lease_ms: u64) {
     assert_eq!(service.ask(1, EntryPoint::Arbitrate), Status::Arbitrated { code: 0 });
     service.set_lease(None);
     wait_for_loss(&mut service);
-    service.log_line("does not answer any more");
+    service.log_line("no longer responds");
     service.log_line("release 1");
     service.log_line("terminate 1, released 1");
     // It answers again: everything works as before. Online waits for the answer.
