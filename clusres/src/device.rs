@@ -21,29 +21,29 @@ use crate::shared_folder::{self, Unusable};
 /// While this file lies in the run directory of a node, the node reaches no disk and no share.
 pub const CUT_FILE: &str = "storage.cut";
 
-/// The way from one node to the devices that all nodes share.
+/// The path from one node to shared storage; it can be cut to inject a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoragePath {
     marker: PathBuf,
 }
 
 impl StoragePath {
-    /// That of the node with this run directory.
+    /// The storage path of the node with this run directory.
     #[must_use]
     pub fn of_node(run_dir: &Path) -> StoragePath {
         StoragePath { marker: run_dir.join(CUT_FILE) }
     }
 
-    /// Is the way cut now?
+    /// Whether the path is cut now.
     #[must_use]
     pub fn is_cut(&self) -> bool {
         self.marker.exists()
     }
 
-    /// Asked before every touch of a device.
+    /// Checks the path; call it before every access to a device.
     ///
     /// # Errors
-    /// 21 while the way is cut.
+    /// 21 while the path is cut.
     pub fn check(&self) -> Result<(), Failure> {
         if !self.is_cut() {
             return Ok(());
@@ -52,7 +52,7 @@ impl StoragePath {
         Err(Failure::new(win32::ERROR_NOT_READY, text))
     }
 
-    /// Cuts the way, or mends it. Either may be so already.
+    /// Cuts or restores the path. Idempotent.
     ///
     /// # Errors
     /// Those of the file system.

@@ -29,7 +29,7 @@ pub(crate) const ANSWERED: [u32; 5] = [
     control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID,
 ];
 
-/// One disk.
+/// A Physical Disk resource.
 pub(crate) struct Disk {
     /// The folder.
     pub(crate) folder: PathBuf,

@@ -19,7 +19,7 @@ use crate::published_name::PublishedName;
 /// The end of the name of a node's claim.
 const EXTENSION: &str = "node";
 
-/// One name.
+/// A Distributed Network Name resource.
 pub struct DistributedNetworkName {
     name: PublishedName,
     /// That this node is there.

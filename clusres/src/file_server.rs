@@ -31,7 +31,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// How long a server that was told to stop may take.
 const STOP_LIMIT: Duration = Duration::from_secs(5);
 
-/// One file server.
+/// A File Server resource.
 pub struct FileServer {
     instance: Instance,
     program: Program,

@@ -21,7 +21,7 @@ const FORBIDDEN: &str = "\\/[]:|<>+=;,*?\"%";
 /// MaxUsers for as many as come.
 const NO_LIMIT: u32 = u32::MAX;
 
-/// One share.
+/// A File Share resource.
 pub struct FileShare {
     instance: Instance,
     offered: Mutex<Option<Offered>>,

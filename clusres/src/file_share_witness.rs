@@ -25,7 +25,7 @@ const DEFENCES_PER_DELAY: u64 = 3;
 /// The interval of defence when ArbitrationDelay is 0, in milliseconds.
 const INTERVAL_WITHOUT_DELAY_MS: u64 = 1000;
 
-/// One witness.
+/// A File Share Witness resource.
 pub struct FileShareWitness {
     instance: Instance,
     quorum: Quorum,

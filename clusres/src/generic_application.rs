@@ -13,7 +13,7 @@ use crate::command_line;
 use crate::instance::Instance;
 use crate::program::Program;
 
-/// One application.
+/// A Generic Application resource.
 pub struct GenericApplication {
     instance: Instance,
     program: Program,

@@ -46,7 +46,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(4);
 /// How long Offline waits between SIGTERM and SIGKILL for what the script has left in the background.
 const BACKGROUND_LIMIT: Duration = Duration::from_secs(10);
 
-/// One scripted resource.
+/// A Generic Script resource.
 pub struct GenericScript {
     instance: Instance,
     state: Mutex<State>,

@@ -21,7 +21,7 @@ use crate::services;
 /// How long a service that was told to stop may take.
 const STOP_LIMIT: Duration = Duration::from_secs(20);
 
-/// One service.
+/// A Generic Service resource.
 pub struct GenericService {
     instance: Instance,
     program: Program,

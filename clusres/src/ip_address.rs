@@ -10,7 +10,7 @@ use crate::address::Subnet;
 use crate::held_address::HeldAddress;
 use crate::instance::Instance;
 
-/// One address.
+/// An IP Address resource.
 pub struct IpAddress {
     address: HeldAddress,
 }

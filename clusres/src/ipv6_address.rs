@@ -10,7 +10,7 @@ use crate::address::Subnet;
 use crate::held_address::HeldAddress;
 use crate::instance::Instance;
 
-/// One address.
+/// An IPv6 Address resource.
 pub struct Ipv6Address {
     address: HeldAddress,
 }

@@ -21,7 +21,7 @@ const NODE_FILE: &str = "node";
 /// How often it is defended, against a second life of the same node.
 const TERMS: Terms = Terms { interval_ms: 1000, least_wait_ms: 0 };
 
-/// One quorum resource.
+/// A Local Quorum resource.
 pub struct LocalQuorum {
     instance: Instance,
     quorum: Quorum,

@@ -10,7 +10,7 @@ use crate::instance::Instance;
 use crate::published_name::PublishedName;
 use crate::tables;
 
-/// One name.
+/// A Network Name resource.
 pub struct NetworkName {
     name: PublishedName,
 }

@@ -17,7 +17,7 @@ use crate::ownership::Terms;
 use crate::quorum::Quorum;
 use crate::reservation_store::ReservationStore;
 
-/// One disk.
+/// A Physical Disk resource.
 pub struct PhysicalDisk {
     instance: Instance,
     quorum: Quorum,

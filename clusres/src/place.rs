@@ -31,7 +31,6 @@ pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
 /// The surroundings of a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Surroundings {
-    /// The name of this node.
     pub node: String,
     /// All nodes of the cluster see this directory: address claims, names, disks.
     pub shared_dir: PathBuf,
@@ -137,22 +136,22 @@ pub(crate) fn service_host() -> String {
 }
 
 impl Surroundings {
-    /// Where address claims lie.
+    /// The directory of address claims.
     pub fn addresses(&self) -> PathBuf {
         addresses_in(&self.shared_dir)
     }
 
-    /// Where name files lie.
+    /// The directory of name files.
     pub fn names(&self) -> PathBuf {
         names_in(&self.shared_dir)
     }
 
-    /// Where disks with a relative path lie.
+    /// The directory of disks that have a relative path.
     pub fn disks(&self) -> PathBuf {
         disks_in(&self.shared_dir)
     }
 
-    /// This node's way to disks and shares.
+    /// This node's path to disks and shares.
     pub fn storage(&self) -> StoragePath {
         StoragePath::of_node(&self.run_dir)
     }

@@ -62,7 +62,7 @@ fn own_number() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
-/// How a file is opened that is private when it is made by it.
+/// Open options that create a file accessible to this user only.
 #[must_use]
 pub fn file() -> OpenOptions {
     let mut options = OpenOptions::new();

@@ -19,7 +19,7 @@ const TERMS: Terms = Terms { interval_ms: 1000, least_wait_ms: 0 };
 /// Capacities are told in units of so many bytes.
 const MEBIBYTE: u64 = 1 << 20;
 
-/// One pool.
+/// A Storage Pool resource.
 pub struct StoragePool {
     instance: Instance,
     ownership: Quorum,

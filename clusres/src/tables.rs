@@ -12,7 +12,6 @@ use crate::place;
 /// An address that is online, as its claim file `addresses/<address>.claim` says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddressRecord {
-    /// The address.
     pub address: String,
     /// The node on which it is.
     pub node: String,
@@ -33,11 +32,9 @@ pub struct AddressRecord {
 pub struct NameRecord {
     /// The NetBIOS name.
     pub name: String,
-    /// The DNS name.
     pub dns_name: String,
     /// Further names it is known by.
     pub aliases: Vec<String>,
-    /// Its addresses.
     pub addresses: Vec<String>,
     /// How long a look-up may be remembered, in seconds.
     pub ttl_s: u32,

@@ -22,11 +22,11 @@ pub const DLL_NAME: &str = "clusres.dll";
 /// The registered `DllName` of the younger ones. Both names mean the types built into the monitor.
 pub const SECOND_DLL_NAME: &str = "clusres2.dll";
 
-/// The `DllName` of types whose resources are played, whatever they are called.
+/// The `DllName` that makes a type a simulated one, whatever its name.
 pub const SIMULATED_DLL_NAME: &str = "simulated.dll";
 
 resapi::table!(
-    /// The startup function of every type that is played.
+    /// The startup function of every simulated type.
     pub SIMULATED_STARTUP = Stranger
 );
 
@@ -40,9 +40,7 @@ const IS_ALIVE_MS: u32 = 60_000;
 pub struct TypeFacts {
     /// The exact type name: the name of the key.
     pub name: &'static str,
-    /// What people see.
     pub display_name: &'static str,
-    /// `DllName`.
     pub dll_name: &'static str,
     /// `LooksAlivePollInterval`, in milliseconds.
     pub looks_alive_ms: u32,
@@ -50,7 +48,6 @@ pub struct TypeFacts {
     pub is_alive_ms: u32,
     /// Whether it can be the quorum resource.
     pub quorum_capable: bool,
-    /// Its class.
     pub class: ResourceClass,
     /// Why it is only simulated, when it is.
     pub simulated: Option<&'static str>,

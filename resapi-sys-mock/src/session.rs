@@ -72,7 +72,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Who answers.
+    /// The identity of the cluster that answers.
     pub fn cluster(&self) -> Result<Cluster, u32> {
         match self.ask(&Ask::Cluster)? {
             Told::Cluster(cluster) => Ok(cluster),
@@ -103,7 +103,7 @@ impl Session {
         Err(RPC_S_CALL_FAILED)
     }
 
-    /// An order; `Err(997)` when it goes on by itself.
+    /// Sends a command; `Err(997)` when it completes asynchronously.
     pub fn order(&self, order: Order, reason: String) -> Result<Told, u32> {
         match self.ask(&Ask::Order { order, reason })? {
             Told::Pending => Err(crate::codes::win32::ERROR_IO_PENDING),

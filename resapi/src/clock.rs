@@ -40,7 +40,7 @@ impl Clock {
         CLOCKS.write().unwrap_or_else(PoisonError::into_inner).remove(&handle);
     }
 
-    /// It is so late now. Whoever slept until then goes on.
+    /// Sets the virtual time, and wakes the threads whose sleep has ended.
     pub fn set(&self, now: u64) {
         let mut state = self.lock();
         state.now = state.now.max(now);

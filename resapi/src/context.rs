@@ -191,22 +191,22 @@ pub struct Log {
 }
 
 impl Log {
-    /// A state changed.
+    /// Logs information, such as a change of state.
     pub fn info(&self, line: impl Display) {
         self.write(LOG_INFORMATION, line);
     }
 
-    /// Something was not as expected and was coped with.
+    /// Logs a warning: something unexpected that was handled.
     pub fn warning(&self, line: impl Display) {
         self.write(LOG_WARNING, line);
     }
 
-    /// Something failed.
+    /// Logs an error: something failed.
     pub fn error(&self, line: impl Display) {
         self.write(LOG_ERROR, line);
     }
 
-    /// Something failed and somebody must act.
+    /// Logs a severe error: an administrator must act.
     pub fn severe(&self, line: impl Display) {
         self.write(LOG_SEVERE, line);
     }

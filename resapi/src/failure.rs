@@ -4,7 +4,7 @@ use std::fmt;
 
 use resapi_sys_mock::codes::win32;
 
-/// A resource honestly failed. The code goes to the cluster, the message into the cluster log.
+/// Why an operation of a resource failed. The code goes to the cluster, the message into the cluster log.
 ///
 /// `?` works on `std::io::Error`. The message should say what to do, not only what went wrong:
 /// `Failure::new(2, "the directory of Path does not exist: create it or change Path")`.

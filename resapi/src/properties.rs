@@ -16,7 +16,7 @@ const PARAMETERS: &str = "Parameters";
 ///
 /// Values are read before `open` and afresh before each `online`, so that they do not change below a running
 /// resource. A getter for a name that [`crate::ResourceType::PROPERTIES`] does not declare with that format is a
-/// bug of the type and panics; the door turns that into error 5930 and a log line.
+/// bug of the type and panics; this crate turns that into error 5930 and a log line.
 #[derive(Clone, Debug)]
 pub struct Properties {
     inner: Arc<Inner>,
@@ -92,7 +92,7 @@ impl Properties {
         self.write(&[(name.to_owned(), Some(value))])
     }
 
-    /// Reads all values afresh; the door does it before `open`, each `online`, and each
+    /// Reads all values again; this happens automatically before `open`, each `online`, and each
     /// `arbitrate` of a resource that is not in service. On an error (a stored value of a
     /// wrong type or out of range, or no answer from the registry) the former values stay.
     pub fn refresh(&self) -> Result<(), Failure> {

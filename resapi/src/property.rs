@@ -102,7 +102,7 @@ impl Property {
         Self { name, kind, is_required: false, is_read_only: false }
     }
 
-    /// The name.
+    /// The name under which the property is stored.
     pub const fn name(&self) -> &'static str {
         self.name
     }

@@ -156,7 +156,7 @@ pub enum Required {
 pub enum Control {
     /// Not mine: the monitor does its default processing, if there is any (error 1).
     Default,
-    /// Done, with these bytes as output (0). A caller's short buffer is answered with 234 by the door.
+    /// Done, with these bytes as output (0). A caller whose buffer is too small gets 234 automatically.
     Done(Vec<u8>),
     /// Stored, takes effect when the resource is next brought online (5024).
     Stored,

@@ -29,11 +29,8 @@ const SEPARATOR: char = '\u{1f}';
 pub struct Interrupted {
     /// The resource, or `None` for a call on behalf of a type.
     pub resource: Option<Guid>,
-    /// The type.
     pub resource_type: String,
-    /// The library.
     pub dll_name: String,
-    /// The entry point.
     pub call: String,
 }
 

@@ -33,7 +33,7 @@ pub struct LocalRegistry {
 }
 
 impl LocalRegistry {
-    /// That of the node with this directory.
+    /// The local registry of the node with this directory.
     #[must_use]
     pub fn of_node(directory: &Path) -> LocalRegistry {
         LocalRegistry { file: directory.join(FILE_NAME) }

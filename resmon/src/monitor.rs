@@ -305,7 +305,7 @@ impl Monitor {
         }))
     }
 
-    /// The door of a type. A type that has just been started hears of both phases of the start (reference 01.1, 01.8): here the
+    /// The loaded type. A type that has just been started hears of both phases of the start (reference 01.1, 01.8): here the
     /// cluster is formed already when a library is loaded, so one follows the other.
     pub(crate) fn door(
         &self,

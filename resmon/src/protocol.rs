@@ -137,9 +137,7 @@ pub struct LibraryVersion {
 /// What a library turned out to be.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inspected {
-    /// It exports `Startup`.
     pub has_startup: bool,
-    /// It exports `StartupEx`.
     pub has_startup_ex: bool,
     /// Startup accepts names that cannot exist.
     pub accepts_any_name: bool,
@@ -150,7 +148,6 @@ pub struct Inspected {
 /// A resource type of a library.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectedType {
-    /// Its name.
     pub name: String,
     /// What it answers to services that speak different versions.
     pub negotiated: Vec<Negotiated>,
@@ -182,7 +179,6 @@ pub struct Finding {
     pub resource: Option<Guid>,
     /// Its type, empty when it cannot be told.
     pub resource_type: String,
-    /// The library.
     pub dll_name: String,
     /// The function, or the name of the control code.
     pub call: String,
@@ -205,11 +201,11 @@ pub struct Finding {
 pub enum GuardMode {
     /// Nothing.
     Off,
-    /// It is told, and works.
+    /// The call is reported, and carried out.
     Warn,
-    /// It is told, and answers 1131.
+    /// The call is reported, and fails with 1131.
     Fail,
-    /// It is told, and blocks until DeadlockTimeout, as on Windows.
+    /// The call is reported, and blocks until DeadlockTimeout, as on Windows.
     Deadlock,
 }
 
@@ -234,7 +230,7 @@ impl GuardMode {
     }
 }
 
-/// Who speaks in the cluster log.
+/// The component that writes a line of the cluster log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LogComponent {
     /// The monitor itself (`[RHS]`).
@@ -244,7 +240,7 @@ pub enum LogComponent {
 }
 
 impl LogComponent {
-    /// As it stands in brackets in a line of the cluster log.
+    /// The tag in brackets in a line of the cluster log.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -277,9 +273,16 @@ pub enum RegistryCall {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegistryAnswer {
     /// Done. `created`: the key is new.
-    Done { created: bool },
-    /// The value.
-    Value { kind: u32, bytes: Vec<u8> },
+    Done {
+        created: bool,
+    },
+    Value {
+        kind: u32,
+        bytes: Vec<u8>,
+    },
     /// Values (name, kind, bytes) and subkey names, in order.
-    Listing { values: Vec<(String, u32, Vec<u8>)>, subkeys: Vec<String> },
+    Listing {
+        values: Vec<(String, u32, Vec<u8>)>,
+        subkeys: Vec<String>,
+    },
 }

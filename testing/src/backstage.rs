@@ -26,7 +26,6 @@ const UNAVAILABLE: u32 = 1722;
 /// A call of an entry point.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Called {
-    /// The node.
     pub node: String,
     /// The entry point, e.g. `Online`.
     pub entry: &'static str,

@@ -96,7 +96,7 @@ impl Cluster {
         self
     }
 
-    /// `Progress::wait` takes its time in earnest. For a type that waits for something outside of the test, such as a process
+    /// `Progress::wait` takes real time. For a type that waits for something outside of the test, such as a process
     /// that it has started: in virtual time it would give up before the process has done anything.
     #[must_use]
     pub fn waits_in_earnest(self) -> Cluster {
@@ -133,7 +133,7 @@ impl Cluster {
         }
     }
 
-    /// The same, where a refusal is expected: its Win32 code.
+    /// As [`Cluster::set`], but returns the Win32 code of a refusal instead of failing the test.
     ///
     /// # Errors
     /// What the type, or the cluster, answered.
@@ -168,7 +168,7 @@ impl Cluster {
         self.until_online(resource);
     }
 
-    /// Asks for it and does not wait.
+    /// Starts to bring a resource online, and does not wait.
     #[track_caller]
     pub fn start_online(&mut self, resource: &str) {
         let id = self.id(resource);
@@ -183,7 +183,7 @@ impl Cluster {
         self.until_state(resource, "Offline");
     }
 
-    /// Asks for it and does not wait.
+    /// Starts to take a resource offline, and does not wait.
     #[track_caller]
     pub fn start_offline(&mut self, resource: &str) {
         let id = self.id(resource);
@@ -246,49 +246,49 @@ impl Cluster {
         self.play(&format!("kill {node}"));
     }
 
-    /// It starts again.
+    /// Starts the Cluster service of a node again.
     #[track_caller]
     pub fn start(&mut self, node: &str) {
         self.play(&format!("start {node}"));
     }
 
-    /// It hangs; after its lease the resources of the node are terminated.
+    /// Freezes the Cluster service of a node; its resources are terminated when its lease expires.
     #[track_caller]
     pub fn freeze(&mut self, node: &str) {
         self.play(&format!("freeze {node}"));
     }
 
-    /// It goes on after that.
+    /// Resumes a node that was frozen.
     #[track_caller]
     pub fn thaw(&mut self, node: &str) {
         self.play(&format!("thaw {node}"));
     }
 
-    /// Two nodes do not hear each other any more.
+    /// Cuts the link between two nodes.
     #[track_caller]
     pub fn cut(&mut self, one: &str, other: &str) {
         self.play(&format!("cut {one} {other}"));
     }
 
-    /// Everybody hears everybody again.
+    /// Restores all links that were cut.
     #[track_caller]
     pub fn mend(&mut self) {
         self.play("mend all");
     }
 
-    /// From now on something goes wrong at an entry point of a resource, wherever it is.
+    /// Injects a fault into every later call of an entry point of a resource, on all nodes.
     #[track_caller]
     pub fn fault(&mut self, resource: &str, entry: EntryPoint, fault: Fault) {
         self.strike(resource, entry, fault, false);
     }
 
-    /// Something goes wrong at the next call of an entry point, on each node.
+    /// Injects a fault into the next call of an entry point, once on each node.
     #[track_caller]
     pub fn fault_once(&mut self, resource: &str, entry: EntryPoint, fault: Fault) {
         self.strike(resource, entry, fault, true);
     }
 
-    /// Nothing goes wrong any more at the entry points of a resource.
+    /// Removes all faults injected into a resource.
     #[track_caller]
     pub fn repair(&mut self, resource: &str) {
         let id = self.id(resource);
@@ -412,7 +412,7 @@ impl Cluster {
         cause.map(|cause| cause.to_string()).unwrap_or_default()
     }
 
-    /// How often an event was told since the cluster was formed, e.g. 1069: a resource has failed.
+    /// How often an event was logged since the cluster was formed, e.g. 1069: a resource has failed.
     #[must_use]
     pub fn events(&self, id: u32) -> usize {
         let is_it = |entry: &&Entry| matches!(&entry.said, Said::Notice(told) if told.event == Some(id));

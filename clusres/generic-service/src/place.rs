@@ -8,7 +8,7 @@ use resapi::codes::win32;
 
 /// A process that was opened: it stays the same one, whatever number others get.
 pub trait Process: Send + Sync + std::fmt::Debug {
-    /// It is gone.
+    /// Whether the process has exited.
     fn has_ended(&self) -> bool;
 
     /// Ends it. False: it cannot be ended, or has ended by itself.
@@ -30,13 +30,11 @@ pub trait System: Send + Sync + std::fmt::Debug {
 /// The surroundings of all resources of this process.
 #[derive(Debug)]
 pub struct Surroundings {
-    /// The name of this node.
     pub node: String,
     /// The directory that all nodes of the cluster see, as Windows writes it.
     pub shared_dir: PathBuf,
     /// The executable of this monitor.
     pub program: String,
-    /// The system.
     pub system: &'static dyn System,
 }
 

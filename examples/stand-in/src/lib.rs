@@ -28,7 +28,7 @@ const NODE_VARIABLE: &str = "WOLFDEN_NODE";
 /// Longer than any PendingTimeout.
 const FOR_EVER: Duration = Duration::from_secs(48 * 3_600);
 
-/// One resource.
+/// A resource that behaves as its control files prescribe.
 pub struct StandIn {
     context: Context,
     /// The locked file, while something runs.

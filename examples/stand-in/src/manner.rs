@@ -12,7 +12,7 @@ const MANNER: &str = "manner";
 /// Held while the file is read, changed and replaced.
 const LOCK: &str = "manner.lock";
 
-/// What to do.
+/// The delays and faults prescribed for a stand-in resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Manner {
     /// How long Online takes.

@@ -13,7 +13,7 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 /// The most bytes of a body.
 const MAX_BODY_BYTES: u64 = 1024 * 1024;
 
-/// What an answer begins with.
+/// Status and headers of an HTTP response.
 #[derive(Debug)]
 pub struct Head {
     /// 200, 401, ...

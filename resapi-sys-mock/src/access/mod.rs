@@ -29,11 +29,11 @@ use crate::rpc::PATH;
 
 /// Environment variable: the token to show, instead of the one that is found.
 pub const TOKEN_VARIABLE: &str = "CLUSTER_TOKEN";
-/// Header of a request: a word that was never used before.
+/// Header of a request: a nonce.
 pub const WORD_HEADER: &str = "x-wolfden-word";
 /// Header of a refusal: the file with the token.
 pub const FILE_HEADER: &str = "x-wolfden-token-file";
-/// Header of a refusal: the proof for the word.
+/// Header of a refusal: the server's proof for the nonce.
 pub const PROOF_HEADER: &str = "x-wolfden-proof";
 /// Every token begins so. Nothing else is ever sent to a server as one, whatever file it names.
 pub const TOKEN_START: &str = "wolfden-";
@@ -43,7 +43,7 @@ const MAX_TOKEN_CHARS: usize = 128;
 /// How long a server may take to refuse.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(5);
 
-/// What only who knows the token can make of a text, as hexadecimal digits; nobody learns the token by it.
+/// The MAC of a text, keyed with the token, as hexadecimal digits. It does not reveal the token.
 pub fn seal(token: &str, text: &str) -> String {
     let mut mac = Hmac::<Sha256>::new_from_slice(token.as_bytes()).expect("a key of any length will do");
     mac.update(text.as_bytes());
@@ -59,12 +59,12 @@ pub fn is_same(a: &str, b: &str) -> bool {
     seal(a, "") == seal(b, "")
 }
 
-/// The proof of the server at `port` for a word.
+/// The proof that the server at `port` knows the token, for the nonce `word`.
 pub fn proof(token: &str, port: u16, word: &str) -> String {
     seal(token, &format!("server {port} {word}"))
 }
 
-/// Is it one, by its looks?
+/// Whether a text has the form of a token.
 pub fn is_token(text: &str) -> bool {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
     text.starts_with(TOKEN_START) && text.len() <= MAX_TOKEN_CHARS && is_plain

@@ -62,7 +62,7 @@ pub fn client(fingerprint: &str) -> ClientConfig {
     trusting(&[fingerprint]).with_no_client_auth()
 }
 
-/// The same, for who has a certificate to show. One of these authorities is enough.
+/// As [`client`], for a client that presents a certificate. Any one of these authorities is trusted.
 pub fn trusting(fingerprints: &[&str]) -> ConfigBuilder<ClientConfig, rustls::client::WantsClientCert> {
     let provider = provider();
     let fingerprints = fingerprints.iter().map(|&fingerprint| fingerprint.to_owned()).collect();
@@ -144,7 +144,7 @@ impl Connection {
         Ok(Connection::Secure(Box::new(StreamOwned::new(tls, socket))))
     }
 
-    /// What it goes over, to set limits.
+    /// The underlying socket, for setting timeouts.
     pub fn socket(&self) -> &TcpStream {
         match self {
             Connection::Plain(socket) => socket,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 /// Environment variable: where the local cluster is.
 pub const ENDPOINT_VARIABLE: &str = "CLUSTER_ENDPOINT";
 
-/// Instead of an address: this monitor has no cluster, and is not to look for one. So a library under test is.
+/// Instead of an address: this monitor has no cluster and must not look for one. Used for a library under test.
 pub const NO_CLUSTER: &str = "none";
 
 /// Where a cluster is unless something else is said: at this port of the computer.

@@ -42,7 +42,7 @@ pub struct Exports {
     pub set_last_error: fn(u32),
 }
 
-/// How a function ends in C.
+/// How an exported function returns success or an error to C.
 pub trait Ending {
     /// What the body answers.
     type Good;
@@ -121,7 +121,7 @@ pub fn run<E: Ending>(name: &'static str, door: &Exports, body: impl FnOnce() ->
 /// `refuses "reason" fn` marks a function that only answers its documented error, `refuses_elsewhere "reason" fn` one that works
 /// among Windows programs only, `notes "what" fn` one that does less than on Windows. The calling crate has a `static DOOR: Exports`
 /// at `crate::DOOR`.
-// `crate` is the calling one on purpose: its door.
+// `crate` is the calling one on purpose: its `Exports`.
 #[allow(clippy::crate_in_macro_def)]
 #[macro_export]
 macro_rules! exports {

@@ -10,29 +10,19 @@ use crate::codes::control;
 pub enum EntryPoint {
     /// The library is being loaded, or asked for the table of a type.
     Startup,
-    /// Open.
     Open,
-    /// Close.
     Close,
-    /// Online.
     Online,
-    /// Offline.
     Offline,
-    /// Terminate.
     Terminate,
-    /// LooksAlive.
     LooksAlive,
-    /// IsAlive.
     IsAlive,
-    /// Arbitrate.
     Arbitrate,
-    /// Release.
     Release,
     /// ResourceControl and its later forms.
     ResourceControl,
     /// ResourceTypeControl and its later forms.
     ResourceTypeControl,
-    /// Cancel.
     Cancel,
 }
 
@@ -152,7 +142,6 @@ impl Usage {
 pub struct Forbidden {
     /// The row of the table: a function, or a control code.
     pub row: &'static str,
-    /// Why.
     pub usage: Usage,
 }
 

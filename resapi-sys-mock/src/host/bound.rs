@@ -16,7 +16,6 @@ use crate::wide;
 pub struct Value {
     /// `REG_*`.
     pub kind: u32,
-    /// The bytes.
     pub data: Vec<u8>,
 }
 

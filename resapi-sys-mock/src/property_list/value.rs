@@ -41,7 +41,6 @@ pub mod syntax {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u16)]
 pub enum Format {
-    /// Not known.
     Unknown = 0,
     /// Any bytes.
     Binary = 1,
@@ -67,9 +66,7 @@ pub enum Format {
     Word = 11,
     /// 100 ns units since 1601.
     FileTime = 12,
-    /// A value list.
     ValueList = 13,
-    /// A property list.
     PropertyList = 14,
 }
 
@@ -135,7 +132,6 @@ pub enum Value {
     Other {
         /// `CLUSPROP_SYNTAX_*`.
         syntax: u32,
-        /// The bytes.
         data: Vec<u8>,
     },
 }

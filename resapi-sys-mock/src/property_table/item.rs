@@ -29,7 +29,6 @@ pub enum Default {
 /// One property.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// Its name.
     pub name: String,
     /// Subkey where it is stored; empty for the key itself.
     pub key_name: String,

@@ -52,7 +52,7 @@ impl Table {
         self.items.iter().map(|item| Ok((item.name.clone(), Table::value(item, store)?))).collect()
     }
 
-    /// What stands in the key and not in the table.
+    /// The values of the key that the table does not declare.
     pub fn unknown(&self, store: &dyn Store) -> Result<Vec<(String, Value)>, u32> {
         Ok(untyped(store)?.into_iter().filter(|(name, _)| self.find(name).is_none()).collect())
     }

@@ -53,7 +53,6 @@ pub enum Outcome {
     Online,
     /// The resource is out of service, as wanted.
     Offline,
-    /// The resource failed.
     Failed,
     /// The entry point itself answered an error.
     Refused(u32),

@@ -81,7 +81,7 @@ impl Providers {
         Self { built_in, ..Self::default() }
     }
 
-    /// The door of a type; loads and starts what is needed. May run foreign code, so no lock may be held.
+    /// The loaded type; loads and starts what is needed. May run foreign code, so no lock may be held.
     ///
     /// # Errors
     /// Those of [`library::load`]; what Startup answered; 193 for a table that breaks the rules.

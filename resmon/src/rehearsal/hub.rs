@@ -47,7 +47,6 @@ struct Inner {
 pub struct Question {
     /// Who asks.
     pub instance: Arc<Instance>,
-    /// What.
     pub call: RegistryCall,
     answer: Sender<Result<RegistryAnswer, Refusal>>,
 }
@@ -72,20 +71,20 @@ impl Hub {
         hub
     }
 
-    /// Takes what libraries ask.
+    /// Takes the pending registry calls of all resources.
     #[must_use]
     pub fn take_questions(&self) -> Vec<Question> {
         std::mem::take(&mut lock(&self.inner).questions)
     }
 
-    /// Takes what one resource asks, and leaves the rest.
+    /// Takes the pending registry calls of one resource.
     #[must_use]
     pub fn take_questions_of(&self, instance: &Instance) -> Vec<Question> {
         let is_its = |question: &mut Question| std::ptr::eq(Arc::as_ptr(&question.instance), instance);
         lock(&self.inner).questions.extract_if(.., is_its).collect()
     }
 
-    /// Takes what was said that belongs to no resource.
+    /// Takes the log lines that belong to no resource.
     #[must_use]
     pub fn take_lines(&self) -> Vec<(Level, String)> {
         std::mem::take(&mut lock(&self.inner).lines)

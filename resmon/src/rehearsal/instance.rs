@@ -213,7 +213,7 @@ impl Instance {
         self.carry_out(&mut inner, steps);
     }
 
-    /// It is so late now, in milliseconds: does what is due, and begins what can be begun.
+    /// Advances to this virtual time, in milliseconds: does what is due, and starts the queued calls that can run.
     pub fn go_on(&self, now: u64) {
         let clock = {
             let mut inner = lock(&self.inner);
