@@ -25,7 +25,7 @@ const DEFENCES_PER_DELAY: u64 = 3;
 /// The interval of defence when ArbitrationDelay is 0, in milliseconds.
 const INTERVAL_WITHOUT_DELAY_MS: u64 = 1000;
 
-/// One witness.
+/// A File Share Witness resource.
 pub struct FileShareWitness {
     instance: Instance,
     quorum: Quorum,
@@ -129,8 +129,9 @@ impl FileShareWitness {
             Some(taken) => taken,
             None => {
                 std::fs::remove_file(&path)?;
-                LockedFile::take(&path)?
-                    .ok_or_else(|| Failure::new(win32::ERROR_LOCK_VIOLATION, "Witness.log is locked again and again"))?
+                LockedFile::take(&path)?.ok_or_else(|| {
+                    Failure::new(win32::ERROR_LOCK_VIOLATION, "another process keeps locking Witness.log")
+                })?
             }
         };
         taken.write(format!("owner {}\n", self.instance.place.node).as_bytes())?;

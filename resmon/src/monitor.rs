@@ -192,7 +192,7 @@ impl Monitor {
             self.outbox.push(FromMonitor::Status { resource, generation, status });
         };
         if self.is_ending.load(Ordering::SeqCst) {
-            return failed("this monitor is ending; ask its successor".into());
+            return failed("this monitor is shutting down; try again when it has been replaced".into());
         }
         let mut instances = lock(&self.instances);
         if let Some(instance) = instances.get(&resource) {
@@ -305,7 +305,7 @@ impl Monitor {
         }))
     }
 
-    /// The door of a type. A type that has just been started hears of both phases of the start (reference 01.1, 01.8): here the
+    /// The loaded type. A type that has just been started hears of both phases of the start (reference 01.1, 01.8): here the
     /// cluster is formed already when a library is loaded, so one follows the other.
     pub(crate) fn door(
         &self,
@@ -438,7 +438,7 @@ impl Monitor {
 
     fn look_whether_silent(&self) {
         if self.is_service_silent() {
-            let why = "the Cluster service does not answer any more";
+            let why = "the Cluster service no longer responds";
             self.all().iter().for_each(|instance| instance.give_up_device(why));
         }
     }
@@ -473,7 +473,7 @@ impl Monitor {
         let monitor = Arc::clone(self);
         let body = move || monitor.guard(work);
         if let Err(error) = std::thread::Builder::new().name(name.into()).stack_size(STACK_BYTES).spawn(body) {
-            self.fail(&format!("cannot start a thread ({error}); the monitor cannot keep its promises and ends"));
+            self.fail(&format!("cannot start a thread ({error}); the monitor cannot continue safely and exits"));
         }
     }
 

@@ -13,7 +13,7 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 /// The most bytes of a body.
 const MAX_BODY_BYTES: u64 = 1024 * 1024;
 
-/// What an answer begins with.
+/// Status and headers of an HTTP response.
 #[derive(Debug)]
 pub struct Head {
     /// 200, 401, ...
@@ -76,7 +76,7 @@ impl Head {
         // What follows must stay in the stream, so it is read one by one.
         while !head.ends_with(b"\r\n\r\n") {
             if head.len() >= MAX_HEAD_BYTES {
-                return Err(Error::other("the head of the answer does not end"));
+                return Err(Error::other("the headers of the HTTP response do not end"));
             }
             stream.read_exact(&mut byte)?;
             head.push(byte[0]);

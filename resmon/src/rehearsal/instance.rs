@@ -213,7 +213,7 @@ impl Instance {
         self.carry_out(&mut inner, steps);
     }
 
-    /// It is so late now, in milliseconds: does what is due, and begins what can be begun.
+    /// Advances to this virtual time, in milliseconds: does what is due, and starts the queued calls that can run.
     pub fn go_on(&self, now: u64) {
         let clock = {
             let mut inner = lock(&self.inner);
@@ -270,7 +270,8 @@ impl Instance {
             }
         }
         for what in given_up {
-            let text = format!("{what} has taken {} ms of real time: time goes on without it", patience.as_millis());
+            let text =
+                format!("{what} has taken {} ms of real time: virtual time goes on without it", patience.as_millis());
             inner.told.push(Told::Line(Level::Warning, text));
         }
         left
@@ -437,7 +438,7 @@ impl ResourceSide for Instance {
     }
 
     fn embedded_failure(&self, code: u32) {
-        self.complain(Level::Warning, &format!("what runs inside has failed, code {code}"));
+        self.complain(Level::Warning, &format!("the application inside the resource has failed, code {code}"));
     }
 
     fn failure_signalled(&self, code: u32) {
