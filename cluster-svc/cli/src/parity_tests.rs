@@ -112,7 +112,7 @@ fn cmdlets(text: &mut String) {
 }
 
 fn old_lines(text: &mut String) {
-    let same = lines::LINES.iter().filter(|line| line.standing == lines::Support::Same).count();
+    let same = lines::LINES.iter().filter(|line| line.standing == lines::Compatibility::Same).count();
     let _ = write!(
         text,
         "\n## Lines of cluster.exe\n{same} of {} do the same, as far as the reference tells. The columns of nodes, groups and resources are those of \
@@ -122,8 +122,8 @@ fn old_lines(text: &mut String) {
     );
     for line in lines::LINES {
         let different = match line.standing {
-            lines::Support::Same => "",
-            lines::Support::Differs(what) => what,
+            lines::Compatibility::Same => "",
+            lines::Compatibility::Differs(what) => what,
         };
         let _ =
             writeln!(text, "| `{}` | `{}` | {} |", in_a_cell(line.line), in_a_cell(line.present), in_a_cell(different));
