@@ -11,7 +11,7 @@ use crate::requests::{self, GivenUp};
 use crate::state::{Answer, Command};
 use crate::{Millis, NotDone, Refusal, code};
 
-/// How long a client waits at most until it is told that the outcome is not known.
+/// How long a client waits at most until it is told that the outcome is not known. RequestReplyTimeout can shorten it for changes.
 pub const CLIENT_TIMEOUT: Millis = Millis(20_000);
 
 fn no_quorum() -> Refusal {
@@ -32,7 +32,7 @@ impl Engine {
         if let Err(refusal) = self.state().check_known(&command) {
             return self.reply(ticket, Err(refusal.into()));
         }
-        let give_up_at = Some(self.now + CLIENT_TIMEOUT);
+        let give_up_at = Some(self.now + CLIENT_TIMEOUT.min(self.state().config.reply_timeout));
         if self.config.sabotage.answer_before_commit && matches!(command, Command::Registry { .. }) {
             self.requests.add(command, None, give_up_at);
             return self.reply(ticket, Ok(Answer::Done));

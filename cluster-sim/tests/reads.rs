@@ -82,3 +82,18 @@ fn without_the_check_it_would() {
     let sabotage = EngineSabotage { witness_reads_unchecked: true, ..EngineSabotage::default() };
     assert!(a_thawed_host_vouches(sabotage));
 }
+
+#[test]
+fn a_client_of_a_node_that_is_cut_off_waits_for_request_reply_timeout_and_20_seconds_at_most() {
+    for (seconds, expected) in [(5, 5), (60, 20)] {
+        let settings = Settings { nodes: 3, weather: Weather::CALM, skew: false, ..Settings::of(3, Kind::Losing) };
+        let mut world = storm::cluster(&settings).expect("quiet weather");
+        let values = vec![("RequestReplyTimeout".to_owned(), Some(clusreg::Value::dword(seconds)))];
+        let change = Command::SetProperties { object: Object::Cluster, values };
+        world.ask(change.clone()).expect("a value in range");
+        [2, 3].into_iter().for_each(|other| world.cut(NodeId(1), NodeId(other), true));
+        let asked = world.now;
+        assert!(matches!(world.ask(change), Err(cluster_engine::NotDone::Unknown(_))));
+        assert_eq!(world.now.since(asked).0 / 1_000, expected);
+    }
+}

@@ -93,6 +93,9 @@ pub struct ClusterConfig {
     /// `HangRecoveryAction`: 0 nothing, 1 an event, more: the service ends.
     #[serde(skip)]
     pub hang_recovery: u32,
+    /// RequestReplyTimeout, in seconds like the other timeouts (the documentation of Windows says minutes).
+    #[serde(skip)]
+    pub reply_timeout: Millis,
     /// `ResiliencyLevel` is 2: nodes that fall silent are isolated.
     #[serde(skip)]
     pub isolates: bool,
@@ -155,6 +158,7 @@ impl ClusterConfig {
             log_level: own.value("ClusterLogLevel").map(|_| number("ClusterLogLevel")),
             log_bytes: own.value("ClusterLogSize").map(|_| u64::from(number("ClusterLogSize")) << 20),
             hang_timeout: seconds("ClusSvcHangTimeout"),
+            reply_timeout: seconds("RequestReplyTimeout"),
             hang_recovery: number("HangRecoveryAction"),
             isolates: number("ResiliencyLevel") == 2,
             resiliency_default: seconds("ResiliencyDefaultPeriod"),

@@ -93,7 +93,7 @@ pub const TABLE: &[Parity] = &[
     works(Kind::Cluster, "QuorumArbitrationTimeMax", "examples/scenarios/arbitration-in-vain.scenario"),
     kept(Kind::Cluster, "QuorumArbitrationTimeMin", LEGACY),
     kept(Kind::Cluster, "RecentEventsResetTime", EVENTS),
-    kept(Kind::Cluster, "RequestReplyTimeout", "a client is told after 20 s that the outcome of its request is not known"),
+    works(Kind::Cluster, "RequestReplyTimeout", "cluster-sim/tests/reads.rs"),
     works(Kind::Cluster, "ResiliencyDefaultPeriod", "cluster-engine/tests/state/isolation.rs"),
     works(Kind::Cluster, "ResiliencyLevel", "examples/scenarios/node-isolated-without-resiliency.scenario"),
     kept(Kind::Cluster, "ResourceDllDeadlockPeriod", LEGACY),
