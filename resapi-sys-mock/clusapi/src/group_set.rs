@@ -157,7 +157,6 @@ exports! {
 exports! {
     RULES;
 
-    notes "kept in the registry, listed and reported; the placement of groups does not follow it"
     fn ClusterCreateAffinityRule(cluster: HCLUSTER, name: LPCWSTR, kind: i32) -> Code {
         let rule_type = u32::try_from(kind).map_err(|_| ERROR_INVALID_PARAMETER)?;
         handles::cluster(cluster)?.order(Order::CreateAffinityRule { name: text(name)?, rule_type }, String::new()).map(drop)
@@ -168,7 +167,6 @@ exports! {
         member.order(Order::DeleteSet { set }, String::new()).map(drop)
     }
 
-    notes "kept in the registry, listed and reported; the placement of groups does not follow it"
     fn ClusterAddGroupToAffinityRule(cluster: HCLUSTER, name: LPCWSTR, group: HGROUP) -> Code {
         let (member, set) = rule(cluster, text(name)?)?;
         let group = handles::object(group, Kind::Group)?.id.id.clone();

@@ -32,7 +32,7 @@ exports! {
         cluster_of(network, Kind::Network)
     }
 
-    notes "networks are what the registry says; up while a node that can use them is up"
+    notes "with several networks it follows the heartbeats on each; a single one is up while a node is"
     fn GetClusterNetworkState(network: HNETWORK) -> State {
         Ok(handles::object(network, Kind::Network)?.look()?.state)
     }
@@ -71,7 +71,7 @@ exports! {
         cluster_of(interface, Kind::NetInterface)
     }
 
-    notes "networks are what the registry says; up while a node that can use them is up"
+    notes "with several networks it follows the heartbeats on each; a single one is up while a node is"
     fn GetClusterNetInterfaceState(interface: HNETINTERFACE) -> State {
         Ok(handles::object(interface, Kind::NetInterface)?.look()?.state)
     }

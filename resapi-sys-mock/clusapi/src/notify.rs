@@ -156,7 +156,7 @@ exports! {
         })
     }
 
-    notes "states that follow each other faster than the service polls are reported as one, the last"
+    notes "a pending state is not reported again when its checkpoint moves"
     fn GetClusterNotify(
         change: HCHANGE, key: *mut usize, filter: *mut DWORD, name: LPWSTR, units: *mut DWORD, wait_ms: DWORD
     ) -> Code {
@@ -171,7 +171,7 @@ exports! {
         })
     }
 
-    notes "states that follow each other faster than the service polls are reported as one, the last"
+    notes "a pending state is not reported again when its checkpoint moves"
     fn GetClusterNotifyV2(
         change: HCHANGE, key: *mut usize, filter: *mut NOTIFY_FILTER_AND_TYPE, buffer: *mut u8, size: *mut DWORD,
         object_id: LPWSTR, object_units: *mut DWORD, parent_id: LPWSTR, parent_units: *mut DWORD, name: LPWSTR,
