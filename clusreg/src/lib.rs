@@ -38,6 +38,7 @@ pub mod limits;
 mod name;
 pub mod reg_text;
 mod shared_map;
+mod sorted;
 #[cfg(feature = "store")]
 pub mod store;
 mod time;
@@ -53,6 +54,7 @@ pub use hive::Hive;
 pub use key::{Key, KeyInfo, Values};
 pub use name::fold;
 pub use shared_map::{Iter, SharedMap};
+pub use sorted::{VecMap, VecSet};
 pub use time::FileTime;
 pub use value::{Value, ValueType};
 pub use watch::{WatchId, Watches};

@@ -1,8 +1,8 @@
 //! What is wrong with a document by itself, whatever cluster it is for.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use clusreg::{VecMap, VecSet};
 use cluster_api::names::{find, fold, same};
 use cluster_api::rpc::Kind;
 use cluster_engine::quorum::Model;
@@ -84,7 +84,7 @@ impl Checker {
     }
 
     fn names<'a>(&mut self, kind: Kind, all: impl Iterator<Item = (&'a str, &'a Settings)>) {
-        let mut seen = BTreeMap::new();
+        let mut seen = VecMap::new();
         for (name, properties) in all {
             // Nodes and types are never made by a name of people.
             if let Err(refusal) = check_name(kind_word(kind).0, name) {
@@ -102,7 +102,7 @@ impl Checker {
     }
 
     fn properties(&mut self, kind: Kind, what: &str, properties: &Settings) {
-        let mut seen = BTreeSet::new();
+        let mut seen = VecSet::new();
         for (name, setting) in properties {
             let mut wrong = |why: String| self.problems.push(Problem { what: what.to_owned(), why });
             if !seen.insert(fold(name)) {
@@ -129,7 +129,7 @@ impl Checker {
 
     /// What the resources of a group depend on: known ones of the same group, without a circle.
     fn dependencies(&mut self, group: &Group) {
-        let mut all: BTreeMap<Guid, Expression> = BTreeMap::new();
+        let mut all: VecMap<Guid, Expression> = VecMap::new();
         for (number, resource) in (0_u128..).zip(&group.resources) {
             let Some(text) = &resource.depends_on else { continue };
             let expression = match expression(group, text) {

@@ -5,9 +5,7 @@
 
 mod dependencies;
 
-use std::collections::BTreeMap;
-
-use clusreg::{Hive, Key, Value};
+use clusreg::{Hive, Key, Value, VecMap};
 use cluster_api::checkpoint::{CONTENT_VALUE, KEY_VALUE};
 use cluster_api::names::same;
 use cluster_api::rpc::Kind;
@@ -67,7 +65,7 @@ pub fn export(state: &ClusterState) -> Document {
 /// What a registry says. `is_foreign`: it is that of a real cluster.
 pub(crate) fn describe(hive: &Hive, is_foreign: bool, findings: &mut Findings) -> Document {
     let names = Names::read(hive);
-    let mut reader = Reader { hive, names, is_foreign, findings, unknown: BTreeMap::new() };
+    let mut reader = Reader { hive, names, is_foreign, findings, unknown: VecMap::new() };
     let mut document = Document {
         cluster: reader.cluster(),
         quorum: None,
@@ -90,7 +88,7 @@ struct Reader<'a> {
     is_foreign: bool,
     findings: &'a mut Findings,
     /// Values that nothing is known of, by the kind of object.
-    unknown: BTreeMap<&'static str, Vec<String>>,
+    unknown: VecMap<&'static str, Vec<String>>,
 }
 
 impl Reader<'_> {
@@ -162,7 +160,7 @@ impl Reader<'_> {
     }
 
     fn groups(&mut self) -> Vec<Group> {
-        let mut homeless: BTreeMap<Guid, Key<'_>> =
+        let mut homeless: VecMap<Guid, Key<'_>> =
             subkeys(self.hive, "Resources").filter_map(|key| Some((key.name().parse().ok()?, key))).collect();
         let apart = dependencies::apart(self.hive, &self.names, self.findings);
         let mut all = Vec::new();
@@ -191,7 +189,7 @@ impl Reader<'_> {
         all
     }
 
-    fn resource(&mut self, key: &Key<'_>, apart: &BTreeMap<Guid, Expression>) -> Option<Resource> {
+    fn resource(&mut self, key: &Key<'_>, apart: &VecMap<Guid, Expression>) -> Option<Resource> {
         let (name, type_name) = (text(key, "Name"), text(key, "Type"));
         let (Some(name), Some(type_name)) = (name, type_name) else {
             self.findings.add(Mark::LeftOut, format!("key '{}'", key.path()), "its name or type is missing");
@@ -202,7 +200,7 @@ impl Reader<'_> {
             let content = text(&key, CONTENT_VALUE).unwrap_or_default();
             Some(Checkpoint { key: text(&key, KEY_VALUE)?, content })
         };
-        let mut keys = BTreeMap::new();
+        let mut keys = VecMap::new();
         if let Some(parameters) = key.key("Parameters") {
             self.keys_below(&parameters, "", &mut keys);
         }
@@ -260,7 +258,7 @@ impl Reader<'_> {
         key.values().map(|(name, value)| (name.to_owned(), self.setting(value, Setting::of))).collect()
     }
 
-    fn keys_below(&mut self, key: &Key<'_>, path: &str, all: &mut BTreeMap<String, Settings>) {
+    fn keys_below(&mut self, key: &Key<'_>, path: &str, all: &mut VecMap<String, Settings>) {
         for below in key.subkeys() {
             let path = if path.is_empty() { below.name().to_owned() } else { format!("{path}\\{}", below.name()) };
             if path.matches('\\').count() >= MOST_LEVELS {

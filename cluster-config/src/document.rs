@@ -161,8 +161,8 @@ pub struct Resource {
     #[serde(default, skip_serializing_if = "Settings::is_empty")]
     pub parameters: Settings,
     /// Keys below its private properties, by their paths.
-    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
-    pub keys: std::collections::BTreeMap<String, Settings>,
+    #[serde(default, skip_serializing_if = "clusreg::VecMap::is_empty")]
+    pub keys: clusreg::VecMap<String, Settings>,
     /// Keys of the nodes' registries that go with it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checkpoints: Vec<Checkpoint>,

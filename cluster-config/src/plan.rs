@@ -14,9 +14,9 @@ mod lists;
 mod owners;
 mod remove;
 
-use std::collections::BTreeSet;
 use std::fmt;
 
+use clusreg::VecSet;
 use cluster_api::names::same;
 use cluster_api::rpc::Kind;
 use cluster_engine::Guid;
@@ -122,7 +122,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         return Plan { problems, ..Plan::default() };
     }
     let trial = Trial::new(state.clone());
-    let mut planner = Planner { trial, document, exact, plan: Plan::default(), replaced: BTreeSet::new() };
+    let mut planner = Planner { trial, document, exact, plan: Plan::default(), replaced: VecSet::new() };
     planner.find_replaced();
     planner.remove_sets();
     planner.create_sets();
@@ -161,7 +161,7 @@ struct Planner<'a> {
     exact: bool,
     plan: Plan,
     /// Resources that have another type than the document says. An exact document has them deleted, and made anew later.
-    replaced: BTreeSet<Guid>,
+    replaced: VecSet<Guid>,
 }
 
 impl Planner<'_> {

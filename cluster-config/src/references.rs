@@ -4,9 +4,7 @@
 //! text is the object that it means, `[[resource Web IP]]`, and becomes the id again that this object has where the document
 //! is applied. Names of objects have no square brackets, so the end is certain.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Hive, Key, Value};
+use clusreg::{Hive, Key, Value, VecMap};
 use cluster_api::rpc::Kind;
 use cluster_engine::state::{ClusterState, folder, kind_word};
 use cluster_engine::{Guid, NodeId};
@@ -19,8 +17,8 @@ const KINDS: [Kind; 5] = [Kind::GroupSet, Kind::Group, Kind::Resource, Kind::Net
 /// Who has which id in a registry.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
-    objects: BTreeMap<Guid, (Kind, String)>,
-    nodes: BTreeMap<NodeId, String>,
+    objects: VecMap<Guid, (Kind, String)>,
+    nodes: VecMap<NodeId, String>,
 }
 
 impl Names {

@@ -4,10 +4,9 @@
 //! value that would come back as another one in this form says its type: `{ type = "REG_QWORD", value = "5" }`, and when even
 //! that is not exact, its bytes.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
-use clusreg::{Value, ValueType};
+use clusreg::{Value, ValueType, VecMap};
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
@@ -17,7 +16,7 @@ const VALUE: &str = "value";
 const BYTES: &str = "bytes";
 
 /// Values by name, in the order of their names.
-pub type Settings = BTreeMap<String, Setting>;
+pub type Settings = VecMap<String, Setting>;
 
 /// The value of a property, as a document writes it.
 #[derive(Clone, Debug, PartialEq, Eq)]

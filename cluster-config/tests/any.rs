@@ -28,7 +28,7 @@ fn parameters() -> impl Strategy<Value = Settings> {
             .prop_map(|bytes| Setting::of(&clusreg::Value { kind: clusreg::ValueType(77), data: bytes })),
         Just(Setting::Text("x [[group A]] [[resource b]]".to_owned())),
     ];
-    prop::collection::btree_map("[A-C]", value, 0..3)
+    prop::collection::btree_map("[A-C]", value, 0..3).prop_map(clusreg::VecMap::from_iter)
 }
 
 /// Some nodes, and always one that all resources of a group may have.

@@ -1,6 +1,6 @@
 //! Where the witness should be: what the situation asks of this node. The arbiter acts on it.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use crate::Millis;
 use crate::engine::Engine;
@@ -127,7 +127,7 @@ impl Engine {
     /// Is this node the one that fights for the witness? The owner of the quorum resource, if it is in this part, else the
     /// one with the lowest id. Nodes that have missed something may each believe that of another one: so after a while the
     /// others try too, one after the other.
-    fn is_candidate(&self, state: &ClusterState, part: &BTreeSet<NodeId>) -> bool {
+    fn is_candidate(&self, state: &ClusterState, part: &VecSet<NodeId>) -> bool {
         let owner = state.quorum_owner().filter(|o| part.contains(o));
         if owner.or_else(|| part.first().copied()) == Some(self.config.node) {
             return true;

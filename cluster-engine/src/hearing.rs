@@ -14,7 +14,7 @@
 //!
 //! Nodes that all start at once have nothing to wait for: whoever kept its store is believed at its first word.
 
-use std::collections::BTreeMap;
+use clusreg::VecMap;
 
 use crate::engine::Engine;
 use crate::event::{PeerBody, PeerMessage, Speaker};
@@ -28,7 +28,7 @@ const WRITE_INTERVAL: Millis = Millis(1_000);
 /// What is remembered of the stores of other nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Memory {
-    stores: BTreeMap<VoterId, Remembered>,
+    stores: VecMap<VoterId, Remembered>,
     is_news: bool,
     written: Time,
     /// The life of which was told last that it is not believed.
@@ -48,7 +48,7 @@ enum Belief {
 }
 
 impl Memory {
-    pub(crate) fn new(stores: BTreeMap<VoterId, Remembered>) -> Memory {
+    pub(crate) fn new(stores: VecMap<VoterId, Remembered>) -> Memory {
         Memory { stores, is_news: false, written: Time(0), told: 0 }
     }
 

@@ -16,8 +16,8 @@ const HAND_OVERS_PER_DETECTION: u64 = 4;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Duties {
     tick: Option<u64>,
-    down: std::collections::BTreeMap<NodeId, u64>,
-    fence: std::collections::BTreeMap<NodeId, u64>,
+    down: clusreg::VecMap<NodeId, u64>,
+    fence: clusreg::VecMap<NodeId, u64>,
     links: Option<u64>,
     /// When leadership was last handed over: not again at once, so that two voters never play ball with it.
     handed_over: Option<Time>,

@@ -5,9 +5,7 @@
 //! ownership of its device was found to be that node's. So a host that has lost the device earns no lease by it, whether or
 //! not it knows (docs/witness.md R5).
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use clusreg::SharedMap;
+use clusreg::{SharedMap, VecMap, VecSet};
 
 use crate::NodeId;
 use crate::engine::Engine;
@@ -27,14 +25,14 @@ pub(crate) struct Beats {
     /// Everybody.
     pub(crate) to_all: bool,
     /// Those who asked for an answer.
-    answers: BTreeSet<NodeId>,
+    answers: VecSet<NodeId>,
 }
 
 /// Which node each voter belongs to. It is asked all the time and changes hardly ever.
 #[derive(Debug, Default)]
 pub(crate) struct Homes {
     nodes: SharedMap<NodeId, Node>,
-    by_voter: BTreeMap<VoterId, NodeId>,
+    by_voter: VecMap<VoterId, NodeId>,
 }
 
 impl Homes {
@@ -187,7 +185,7 @@ impl Engine {
 
     /// The nodes that this one is in contact with, itself included.
     #[must_use]
-    pub fn reachable(&self) -> BTreeSet<NodeId> {
+    pub fn reachable(&self) -> VecSet<NodeId> {
         self.state().nodes.keys().copied().filter(|id| self.is_reachable(*id)).collect()
     }
 

@@ -9,8 +9,7 @@
 //!
 //! With one network there is nothing to choose, and none of this happens.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 
 use crate::engine::Engine;
@@ -36,11 +35,11 @@ pub struct Missed {
 /// What is known of the ways to others.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links {
-    heard: BTreeMap<NodeId, Heard>,
+    heard: VecMap<NodeId, Heard>,
     /// Whom the others miss, as they said last.
-    missed: BTreeMap<NodeId, Vec<Missed>>,
+    missed: VecMap<NodeId, Vec<Missed>>,
     /// What the leader has found to be lost that is not part of the state, and since when it was just that.
-    found: Option<(BTreeSet<LostLink>, Time)>,
+    found: Option<(VecSet<LostLink>, Time)>,
     /// This life has said which addresses it has.
     has_told: bool,
 }
@@ -51,7 +50,7 @@ struct Heard {
     /// Its last heartbeat, whatever way it took, and when that came first.
     last: Option<(Heartbeat, Time)>,
     /// The networks on which it is missed: when the first heartbeat came elsewhere that did not come there.
-    missing: BTreeMap<Guid, Time>,
+    missing: VecMap<Guid, Time>,
 }
 
 impl Engine {
@@ -163,7 +162,7 @@ impl Engine {
 
     /// The links that are lost, for the leader, when that is news. It waits until everybody has had the time to say whom he
     /// misses: whose interface has failed follows from all of them together.
-    pub(crate) fn news_of_links(&mut self) -> Option<BTreeSet<LostLink>> {
+    pub(crate) fn news_of_links(&mut self) -> Option<VecSet<LostLink>> {
         let lost = self.lost_links();
         if lost == self.state().later.lost_links {
             self.links.found = None;
@@ -176,11 +175,11 @@ impl Engine {
     }
 
     /// What a node has not said yet is as it was.
-    fn lost_links(&self) -> BTreeSet<LostLink> {
+    fn lost_links(&self) -> VecSet<LostLink> {
         let state = self.state();
         let (me, detection) = (self.config.node, self.detection());
         if state.config.networks.len() < 2 {
-            return BTreeSet::new();
+            return VecSet::new();
         }
         let is_up = |id: NodeId| state.nodes.get(&id).is_some_and(|node| node.state == NodeState::Up);
         let has_said = |id: NodeId| id == me || self.links.missed.contains_key(&id);

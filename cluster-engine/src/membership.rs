@@ -23,8 +23,7 @@
 //! 6. A silent node is therefore certain to have stopped everything at max(past contact, last heard) + T1. The leader
 //!    waits for T2.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
@@ -112,7 +111,7 @@ pub struct Membership {
     incarnation: u64,
     started: Time,
     term: u64,
-    peers: BTreeMap<NodeId, Peer>,
+    peers: VecMap<NodeId, Peer>,
     /// When the newest heartbeat came that this node acknowledged to a leader, and in which term.
     my_ack: Option<(u64, Time)>,
     /// The same of leaders of terms before `term`.
@@ -170,7 +169,7 @@ impl Membership {
             incarnation,
             started: now,
             term: 0,
-            peers: BTreeMap::new(),
+            peers: VecMap::new(),
             my_ack: None,
             my_past_ack: now,
             granted_until: None,

@@ -10,7 +10,7 @@
 //! 3. Where the leader leads by the witness that it hosts, the witness alone may have confirmed. Then the device must have
 //!    been found to be still its own after the question, or another node may lead by it already (docs/witness.md R5).
 
-use std::collections::BTreeMap;
+use clusreg::VecMap;
 
 use crate::clients::CLIENT_TIMEOUT;
 use crate::engine::Engine;
@@ -51,9 +51,9 @@ pub(crate) struct Reads {
     question: Option<Question>,
     newest: u64,
     /// Everything up to this index has to be applied here first.
-    answered: BTreeMap<u64, Vec<Reader>>,
+    answered: VecMap<u64, Vec<Reader>>,
     /// What the replica is confirming, by the number that it knows the question by.
-    confirming: BTreeMap<u64, Asked>,
+    confirming: VecMap<u64, Asked>,
     next_context: u64,
     /// Confirmed at an index by the witness alone; its device has to be looked at.
     unchecked: Vec<(Asked, u64)>,

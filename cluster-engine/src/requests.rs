@@ -4,7 +4,9 @@
 //! state machine makes sure that it takes effect once. So a lost message, a new leader, a crash of the leader cost time,
 //! never an answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+use clusreg::VecSet;
 
 use crate::replica::MAX_PROPOSAL_BYTES;
 use crate::state::{Command, Proposal};
@@ -162,7 +164,7 @@ pub(crate) fn check_size(command: &Command) -> Result<(), Refusal> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queue {
     waiting: BTreeMap<RequestId, Proposal>,
-    in_log: BTreeSet<RequestId>,
+    in_log: VecSet<RequestId>,
 }
 
 impl Queue {

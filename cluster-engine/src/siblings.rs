@@ -5,11 +5,11 @@
 //! still put to the test: in small clusters each replica applies every [`CHECKED`]th entry itself, and goes on with the common state
 //! only when its own is equal.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use clusreg::VecMap;
 
 use crate::replica::Payload;
 use crate::state::{Applied, ClusterState};
@@ -27,7 +27,7 @@ pub struct Siblings(Arc<Mutex<Known>>);
 
 #[derive(Default)]
 struct Known {
-    steps: BTreeMap<u64, Vec<Step>>,
+    steps: VecMap<u64, Vec<Step>>,
     /// The last state that was read from an image.
     image: Option<(Bytes, Arc<ClusterState>)>,
 }
@@ -41,6 +41,14 @@ struct Step {
 }
 
 impl Siblings {
+    /// Writes a state down. Those who start from these bytes need not read them.
+    #[must_use]
+    pub fn write(&self, state: ClusterState) -> Bytes {
+        let data = Bytes::from(state.to_bytes());
+        self.known().image = Some((data.clone(), Arc::new(state)));
+        data
+    }
+
     /// What the entry makes of the state: another one's result, or worked out here. `None`: it cannot be read.
     pub(crate) fn apply(&self, state: &mut Arc<ClusterState>, index: u64, payload: Payload) -> Option<Arc<Applied>> {
         let mut known = self.known();
@@ -59,16 +67,16 @@ impl Siblings {
         }
         let before = std::mem::replace(state, Arc::new(after));
         steps.push(Step { before, payload, after: Arc::clone(state), applied: Arc::clone(&applied) });
-        while known.steps.first_key_value().is_some_and(|(oldest, _)| oldest + KEPT < index) {
-            known.steps.pop_first();
-        }
+        known.steps.remove_before(&index.saturating_sub(KEPT));
         Some(applied)
     }
 
     /// The state in an image, read once for all. One that somebody has come to by applying entries is the same.
     pub(crate) fn read(&self, data: &Bytes, read: impl FnOnce() -> Option<ClusterState>) -> Option<Arc<ClusterState>> {
         let mut known = self.known();
-        if let Some((_, state)) = known.image.as_ref().filter(|(last, _)| last == data) {
+        if let Some((_, state)) =
+            known.image.as_ref().filter(|(last, _)| std::ptr::eq::<[u8]>(&**last, &**data) || last == data)
+        {
             return Some(Arc::clone(state));
         }
         let state = read()?;

@@ -5,7 +5,7 @@
 //! has caught up gets its vote, a vote is taken, a store that is gone is removed. While quorum is forced, only the node that
 //! forced it votes.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use crate::NodeId;
 use crate::engine::Engine;
@@ -118,13 +118,7 @@ fn votes_of(state: &ClusterState, present: &Voters) -> Votes {
 }
 
 /// The votes that should be in force.
-fn target(
-    state: &ClusterState,
-    present: &Votes,
-    up: &BTreeSet<NodeId>,
-    healthy: bool,
-    leader: Option<NodeId>,
-) -> Votes {
+fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: bool, leader: Option<NodeId>) -> Votes {
     let configured = state.votes();
     let mut wanted = present.clone();
     for (id, vote) in &mut wanted.nodes {
@@ -173,12 +167,7 @@ fn target(
 
 /// The votes on the way from one witness to another quorum: those of the nodes alone, whatever comes after. `None`: no node
 /// that is up could vote.
-fn without_witness(
-    state: &ClusterState,
-    votes: &Votes,
-    up: &BTreeSet<NodeId>,
-    leader: Option<NodeId>,
-) -> Option<Votes> {
+fn without_witness(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>, leader: Option<NodeId>) -> Option<Votes> {
     let weighs = |n: &crate::state::Node| n.config.weight == 1;
     let has_weights = state.nodes.values().any(weighs);
     let mut next = Votes { witness: None, ..votes.clone() };

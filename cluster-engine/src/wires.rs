@@ -4,7 +4,7 @@
 //! 1. A member that the leader hears, and that this node has not heard for a while: the network is partitioned (event 1129).
 //! 2. It is heard again, or was silent for so long that it was nearly removed: communication is back (event 1592).
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use crate::engine::Engine;
 use crate::event::Effect;
@@ -22,7 +22,7 @@ pub(crate) struct Wires {
     /// The last time at which it had no standing in the cluster, and no business to judge others.
     outside: Time,
     /// Members that are not heard.
-    silent: BTreeSet<NodeId>,
+    silent: VecSet<NodeId>,
 }
 
 impl Engine {
@@ -37,7 +37,7 @@ impl Engine {
             let heard = self.membership.last_heard(node.id).map(|heard| heard.max(self.wires.outside));
             node.state == NodeState::Up && heard.is_some_and(|heard| self.now.since(heard) >= limit)
         };
-        let silent: BTreeSet<NodeId> = self.state().nodes.values().filter(is_silent).map(|node| node.id).collect();
+        let silent: VecSet<NodeId> = self.state().nodes.values().filter(is_silent).map(|node| node.id).collect();
         for id in silent.difference(&self.wires.silent).copied().collect::<Vec<_>>() {
             let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(id));
             let Some((_, network)) = self.state().wire_of(id) else { continue };

@@ -1,7 +1,6 @@
 //! Dependency expressions: what is read, how it is written again, what is refused (reference 03.1, 03.4).
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::state::dependency::{Expression, check_shape};
 use cluster_engine::{Guid, Refusal, code};
 use proptest::prelude::*;
@@ -88,10 +87,10 @@ fn adding_and_removing_providers() {
 fn circles_and_deep_trees() {
     let on = |provider: u128| Expression::default().with(Guid(provider));
     // 1 <- 2 <- 3 ... each depends on the one before it.
-    let chain = |length: u128| -> BTreeMap<Guid, Expression> {
+    let chain = |length: u128| -> VecMap<Guid, Expression> {
         (1..=length).map(|n| (Guid(n), if n == 1 { Expression::default() } else { on(n - 1) })).collect()
     };
-    let answer = |dependent, provider, all: &BTreeMap<Guid, Expression>| {
+    let answer = |dependent, provider, all: &VecMap<Guid, Expression>| {
         check_shape(Guid(dependent), &on(provider), all).err().map(|r| r.code)
     };
     assert_eq!(answer(1, 1, &chain(1)), Some(code::ERROR_CIRCULAR_DEPENDENCY));

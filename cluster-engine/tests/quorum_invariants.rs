@@ -7,8 +7,7 @@
 
 use crate::quorum_votes;
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{Model, Standing, Voter, Votes, WitnessAccess, leave, next_change, rebalance, standing};
 
@@ -53,7 +52,7 @@ impl Rules {
         let nodes = u8::try_from(plan.nodes.len()).expect("few");
         let size = 1_u16 << (nodes + 1);
         let part = |mask: u16| {
-            let up: BTreeSet<NodeId> =
+            let up: VecSet<NodeId> =
                 (0..u32::from(nodes)).filter(|at| mask & (1 << at) != 0).map(|at| NodeId(at + 1)).collect();
             (up, plan.witness.is_some() && mask & (1 << nodes) != 0)
         };
@@ -73,7 +72,7 @@ impl Rules {
                     targets.extend(up.iter().map(|leaver| leave(&votes, &up, *leaver, witness)));
                 }
                 let steps = targets.iter().filter_map(|to| next_change(&votes, to, &up, witness));
-                let after: BTreeSet<u8> = steps.map(|change| mask_of(&votes.after(change))).collect();
+                let after: VecSet<u8> = steps.map(|change| mask_of(&votes.after(change))).collect();
                 after.into_iter().collect()
             };
             rules.keeps.push((0..size).map(keeps).collect());
@@ -150,7 +149,7 @@ fn two_clusters(rules: &Rules, memory: &Memory) -> Option<(u8, u8)> {
 fn visit(rules: &Rules, may_vote: u8, reach: Reach, dynamic: bool) -> Result<usize, String> {
     let members = usize::from(rules.nodes) + usize::from(rules.has_witness);
     let first: State = (vec![(0, rules.start); members], u8::MAX);
-    let mut seen = BTreeSet::from([first.clone()]);
+    let mut seen = VecSet::from([first.clone()]);
     let mut open = vec![first];
     while let Some((memory, allowed)) = open.pop() {
         if let Some((one, other)) = two_clusters(rules, &memory) {

@@ -2,8 +2,7 @@
 
 use crate::quorum_votes;
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{
     Change, Model, Standing, Voter, Votes, VotesFault, Witness, WitnessAccess, WitnessVote, explain, leave, needed,
@@ -51,7 +50,7 @@ fn models_are_known_by_name() {
 
 #[test]
 fn impossible_votes_are_refused() {
-    let weights = |list: &[(u32, bool)]| list.iter().map(|(id, w)| (NodeId(*id), *w)).collect::<BTreeMap<_, _>>();
+    let weights = |list: &[(u32, bool)]| list.iter().map(|(id, w)| (NodeId(*id), *w)).collect::<VecMap<_, _>>();
     let check = |model, list: &[(u32, bool)], expected: Option<VotesFault>| {
         assert_eq!(Votes::new(model, &weights(list), true, None).err(), expected, "{model} {list:?}");
     };
@@ -254,9 +253,9 @@ fn a_change_is_a_change_of_one_vote() {
 }
 
 /// True when every majority of `before` and every majority of `after` have a member in common, by trying all.
-fn overlap(before: &BTreeSet<Voter>, after: &BTreeSet<Voter>) -> bool {
-    let all: Vec<Voter> = before.union(after).copied().collect();
-    let majorities = |of: &BTreeSet<Voter>| -> Vec<u32> {
+fn overlap(before: &VecSet<Voter>, after: &VecSet<Voter>) -> bool {
+    let all: Vec<Voter> = (before | after).to_vec();
+    let majorities = |of: &VecSet<Voter>| -> Vec<u32> {
         let mask: u32 = all.iter().enumerate().filter(|(_, v)| of.contains(v)).map(|(at, _)| 1 << at).sum();
         (0..1_u32 << all.len())
             .filter(|set| (set & mask).count_ones() * 2 > mask.count_ones())
@@ -286,7 +285,7 @@ proptest! {
 
     #[test]
     fn each_step_overlaps_and_stays_within_reach(
-        from in any_votes(), to in any_votes(), up in prop::collection::btree_set((1..=6_u32).prop_map(NodeId), 0..7),
+        from in any_votes(), to in any_votes(), up in prop::collection::btree_set((1..=6_u32).prop_map(NodeId), 0..7).prop_map(VecSet::from_iter),
         witness in any::<bool>(),
     ) {
         let access = if witness { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
@@ -297,7 +296,7 @@ proptest! {
         let mut steps = 0;
         while let Some(change) = next_change(&at, &to, &up, witness) {
             let next = at.after(change);
-            prop_assert_eq!(at.voters().symmetric_difference(&next.voters()).count(), 1);
+            prop_assert_eq!(distance(&at.voters(), &next.voters()), 1);
             prop_assert!(overlap(&at.voters(), &next.voters()));
             prop_assert!(next.total() > 0);
             prop_assert!(!within_reach || keeps(&next), "{} out of reach", shown(&next));
@@ -308,13 +307,13 @@ proptest! {
             // Where nobody could agree anyway, or a witness stands alone, another kind of witness cannot follow it.
             let is_stuck = is_replaced && (from.total() == 1 || !keeps(&from));
             prop_assert!(is_stuck || at.voters() == to.voters());
-            prop_assert!(is_stuck || steps == from.voters().symmetric_difference(&to.voters()).count());
+            prop_assert!(is_stuck || steps == distance(&from.voters(), &to.voters()));
         }
     }
 
     #[test]
     fn rebalancing_again_changes_nothing(
-        from in any_votes(), up in prop::collection::btree_set((1..=6_u32).prop_map(NodeId), 0..7), ok in any::<bool>(),
+        from in any_votes(), up in prop::collection::btree_set((1..=6_u32).prop_map(NodeId), 0..7).prop_map(VecSet::from_iter), ok in any::<bool>(),
     ) {
         let once = rebalance(&from, &up, ok);
         prop_assert_eq!(rebalance(&once, &up, ok), once.clone());
@@ -420,4 +419,9 @@ fn the_votes_in_sentences() {
         3 votes are in force: n1, n2 and n3.
         Quorum takes 2 of 3, more than half; present: 1. Quorum is lost: every resource here is terminated (event 1177)."#]],
     );
+}
+
+/// How many voters only one of the two has.
+fn distance(one: &VecSet<Voter>, other: &VecSet<Voter>) -> usize {
+    one.difference(other).chain(other.difference(one)).count()
 }

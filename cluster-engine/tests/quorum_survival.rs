@@ -3,8 +3,7 @@
 
 use crate::quorum_votes;
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{
     AtOnce, ExploreFault, Model, OneByOne, Side, Standing, Table, Voter, WitnessAccess, explore, rebalance, standing,
@@ -110,11 +109,11 @@ fn a_split_as_published() {
 fn four_and_a_witness_lose_two_at_once_and_then_one_more() {
     let start = table(4, Share, true).start;
     assert_eq!(shown(&start), "1 2 3 4 W");
-    let two = BTreeSet::from([NodeId(2), NodeId(3)]);
+    let two = VecSet::from([NodeId(2), NodeId(3)]);
     assert_eq!(standing(&start, &two, WitnessAccess::Reachable), Standing::NeedsWitness);
     let votes = rebalance(&start, &two, true);
     for last in two {
-        let one = BTreeSet::from([last]);
+        let one = VecSet::from([last]);
         assert_eq!(standing(&votes, &one, WitnessAccess::Reachable), Standing::NeedsWitness);
         assert_eq!(shown(&rebalance(&votes, &one, true)), last.to_string());
     }
@@ -236,9 +235,9 @@ fn orders(set: u32) -> Vec<Vec<u32>> {
 fn compare(count: u32, model: Model, dynamic: bool) {
     let masks = Masks::of(count, model, dynamic);
     let table = table(count, model, dynamic);
-    let mut sequences: BTreeMap<(u32, bool), (u32, u32, u32)> = BTreeMap::new();
-    let mut fatal_orders: BTreeMap<(u32, bool), BTreeSet<Vec<u32>>> = BTreeMap::new();
-    let mut sets: BTreeMap<(u32, bool), (u32, u32)> = BTreeMap::new();
+    let mut sequences: VecMap<(u32, bool), (u32, u32, u32)> = VecMap::new();
+    let mut fatal_orders: VecMap<(u32, bool), VecSet<Vec<u32>>> = VecMap::new();
+    let mut sets: VecMap<(u32, bool), (u32, u32)> = VecMap::new();
     for lost in (1..=masks.all()).filter(|lost| lost & masks.nodes != masks.nodes) {
         let key = masks.key(lost);
         let set = sets.entry(key).or_default();
@@ -257,12 +256,12 @@ fn compare(count: u32, model: Model, dynamic: bool) {
     }
     let what = format!("{count} {model} dynamic {dynamic}");
     let found = table.one_by_one.iter().map(|r| ((r.nodes_lost, r.witness_lost), (r.orders, r.reached, r.survived)));
-    assert_eq!(found.collect::<BTreeMap<_, _>>(), sequences, "{what}");
+    assert_eq!(found.collect::<VecMap<_, _>>(), sequences, "{what}");
     let found = table.at_once.iter().map(|r| ((r.nodes_lost, r.witness_lost), (r.cases, r.survived)));
-    assert_eq!(found.collect::<BTreeMap<_, _>>(), sets, "{what}");
+    assert_eq!(found.collect::<VecMap<_, _>>(), sets, "{what}");
     for row in &table.one_by_one {
         let expected = fatal_orders.remove(&(row.nodes_lost, row.witness_lost)).unwrap_or_default();
-        let found: BTreeSet<Vec<u32>> = row.fatal.iter().map(|order| masks.bits(order)).collect();
+        let found: VecSet<Vec<u32>> = row.fatal.iter().map(|order| masks.bits(order)).collect();
         assert_eq!((found.len(), found), (row.fatal.len(), expected), "{what}");
     }
     for row in &table.at_once {
@@ -278,7 +277,7 @@ fn compare(count: u32, model: Model, dynamic: bool) {
 
 fn compare_splits(masks: Masks, table: &Table, what: &str) {
     let votes = masks.votes(masks.all());
-    let mut expected = BTreeMap::new();
+    let mut expected = VecMap::new();
     // The side of node 1, and not everybody.
     for left in (1..masks.nodes).step_by(2) {
         let right = masks.nodes & !left;
@@ -295,8 +294,8 @@ fn compare_splits(masks: Masks, table: &Table, what: &str) {
             expected.insert((left, place), survivor);
         }
     }
-    let mask = |nodes: &BTreeSet<NodeId>| nodes.iter().map(|id| 1_u32 << (id.0 - 1)).sum::<u32>();
-    let mut found = BTreeMap::new();
+    let mask = |nodes: &VecSet<NodeId>| nodes.iter().map(|id| 1_u32 << (id.0 - 1)).sum::<u32>();
+    let mut found = VecMap::new();
     for split in &table.splits {
         assert_eq!(mask(&split.left) ^ mask(&split.right), masks.nodes, "{what}");
         assert_eq!(found.insert((mask(&split.left), split.witness), split.survivor), None, "{what}: twice");

@@ -1,8 +1,6 @@
 //! The engine against the reference: ranges of common properties, and events.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Value, ValueType};
+use clusreg::{Value, ValueType, VecSet};
 use cluster_engine::code;
 use cluster_engine::state::property::{self, Kind, TABLE};
 
@@ -67,8 +65,8 @@ fn the_ends_of_every_range() {
 
 #[test]
 fn every_event_of_the_engine_stands_in_the_reference() {
-    let known: BTreeSet<u32> = rows(EVENTS, "id,level").iter().filter_map(|row| row[0].parse().ok()).collect();
-    let mut found = BTreeSet::new();
+    let known: VecSet<u32> = rows(EVENTS, "id,level").iter().filter_map(|row| row[0].parse().ok()).collect();
+    let mut found = VecSet::new();
     let sources = [
         std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../src"),
         std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../src/state"),

@@ -53,8 +53,10 @@ fn until_all_run(world: &mut World, lost: Option<NodeId>) {
         state.resources.values().all(|r| r.state == ResourceState::Online && is_there(r.group))
     };
     let is_there = |world: &World| {
-        let mut alive = world.machines.keys().filter(|id| Some(**id) != lost);
-        alive.all(|id| world.state_of(*id).is_some_and(is_done))
+        let alive = world.machines.keys().filter(|id| Some(**id) != lost);
+        let mut states: Vec<_> = alive.map(|id| world.state_of(*id)).collect();
+        states.dedup_by_key(|state| state.map(std::ptr::from_ref));
+        states.into_iter().all(|state| state.is_some_and(is_done))
     };
     while !is_there(world) {
         assert!(world.now < limit, "it is not done after {LIMIT:?}");

@@ -4,8 +4,9 @@
 //! monitors, which are processes of their own: when the service crashes or freezes they go on until they notice that it is
 //! gone or their lease runs out, as in reality.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use clusreg::VecMap;
 use cluster_engine::call::{Cause, EntryPoint, MonitorKey, Status};
 use cluster_engine::replica::{Stored, VoterId, Write};
 use cluster_engine::{Engine, Guid, Lineage, NodeId, Time};
@@ -105,11 +106,11 @@ pub struct Machine {
     /// Which incarnation of the service.
     pub incarnation: u64,
     /// Resources that were online and ended with their monitor, of which the service has not heard yet.
-    pub lost_untold: std::collections::BTreeSet<Guid>,
+    pub lost_untold: clusreg::VecSet<Guid>,
     /// Resources that failed by themselves since they were last brought online: the cluster hears of it a moment later.
-    pub failed_untold: std::collections::BTreeSet<Guid>,
+    pub failed_untold: clusreg::VecSet<Guid>,
     /// Resources in monitors.
-    pub instances: BTreeMap<Guid, Box<Instance>>,
+    pub instances: VecMap<Guid, Instance>,
     /// Until when the monitors let resources run.
     pub lease: Option<Time>,
     /// How the machine's clock is off, ms.
@@ -143,9 +144,9 @@ pub struct Machine {
     /// When the service was thawed last, world time.
     pub awake_since: Time,
     /// Quorum devices that the monitors of this machine defend.
-    pub defences: BTreeMap<Guid, Defender>,
+    pub defences: VecMap<Guid, Defender>,
     /// Quorum devices that they are arbitrating for.
-    pub contests: BTreeMap<Guid, Contest>,
+    pub contests: VecMap<Guid, Contest>,
     /// The witness's store that the service holds, or is about to take.
     pub hosting: Option<Hosting>,
     /// It joins again with an empty store.
@@ -191,9 +192,9 @@ impl Machine {
             engine: None,
             frozen: false,
             incarnation: 0,
-            lost_untold: std::collections::BTreeSet::new(),
-            failed_untold: std::collections::BTreeSet::new(),
-            instances: BTreeMap::new(),
+            lost_untold: clusreg::VecSet::new(),
+            failed_untold: clusreg::VecSet::new(),
+            instances: VecMap::new(),
             lease: None,
             skew: 0,
             drift: 0,
@@ -210,8 +211,8 @@ impl Machine {
             put_back: 0,
             is_put_back: false,
             awake_since: Time(0),
-            defences: BTreeMap::new(),
-            contests: BTreeMap::new(),
+            defences: VecMap::new(),
+            contests: VecMap::new(),
             hosting: None,
             rejoining: None,
         }
@@ -282,7 +283,7 @@ impl Machine {
                     return vec![(1, Status::OpenFailed { code: 126, message })];
                 }
                 let pending_timeout = spec.timing.pending_timeout.0;
-                self.instances.insert(resource, Instance::offline(monitor, pending_timeout).into());
+                self.instances.insert(resource, Instance::offline(monitor, pending_timeout));
                 vec![(1, Status::Opened)]
             }
             // A simulated resource ends what it has begun, and never objects.

@@ -13,9 +13,9 @@ mod lives;
 pub mod quorum_calls;
 pub mod witness;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use clusreg::{VecMap, VecSet};
 use cluster_engine::call::Status;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::Stored;
@@ -74,25 +74,25 @@ pub struct World {
     /// World time.
     pub now: Time,
     /// Machines by node id.
-    pub machines: BTreeMap<NodeId, Machine>,
+    pub machines: VecMap<NodeId, Machine>,
     /// Links that are cut, one way each.
-    pub cuts: BTreeSet<(NodeId, NodeId)>,
+    pub cuts: VecSet<(NodeId, NodeId)>,
     /// Links of one network that are cut, one way each.
-    pub link_cuts: BTreeSet<(NodeId, NodeId, Guid)>,
+    pub link_cuts: VecSet<(NodeId, NodeId, Guid)>,
     /// Networks by which new machines are wired.
     networks: u32,
     /// Quorum devices, by their resources.
-    pub devices: BTreeMap<Guid, Device>,
+    pub devices: VecMap<Guid, Device>,
     /// Machines that cannot reach any quorum device.
-    pub storage_cuts: BTreeSet<NodeId>,
+    pub storage_cuts: VecSet<NodeId>,
     /// Links and disks.
     pub weather: Weather,
     /// What resources do when called.
-    pub behaviours: BTreeMap<Guid, Behaviour>,
+    pub behaviours: VecMap<Guid, Behaviour>,
     /// What a resource does that is not named above.
     pub ordinary: Behaviour,
     /// Resources that somebody else hosts.
-    pub hosted: BTreeSet<Guid>,
+    pub hosted: VecSet<Guid>,
     /// What was seen since somebody last took it.
     pub seen: Vec<Seen>,
     /// How much was taken before.
@@ -128,7 +128,7 @@ pub struct World {
     next_ticket: u64,
     next_guid: u128,
     next_incarnation: u64,
-    wakes: BTreeMap<NodeId, Time>,
+    wakes: VecMap<NodeId, Time>,
     host: Option<Box<dyn Host>>,
     hosted_calls: Vec<HostedCall>,
     attends_at: Option<Time>,
@@ -156,16 +156,16 @@ impl World {
     fn empty(seed: u64, sabotage: Sabotage) -> World {
         World {
             now: START,
-            machines: BTreeMap::new(),
-            cuts: BTreeSet::new(),
-            link_cuts: BTreeSet::new(),
+            machines: VecMap::new(),
+            cuts: VecSet::new(),
+            link_cuts: VecSet::new(),
             networks: 1,
-            devices: BTreeMap::new(),
-            storage_cuts: BTreeSet::new(),
+            devices: VecMap::new(),
+            storage_cuts: VecSet::new(),
             weather: Weather::CALM,
-            behaviours: BTreeMap::new(),
+            behaviours: VecMap::new(),
             ordinary: Behaviour { online_ms: 5, offline_ms: 5, ..Behaviour::default() },
-            hosted: BTreeSet::new(),
+            hosted: VecSet::new(),
             seen: Vec::new(),
             taken: 0,
             steps: 0,
@@ -188,7 +188,7 @@ impl World {
             next_ticket: 1,
             next_guid: 1,
             next_incarnation: 1,
-            wakes: BTreeMap::new(),
+            wakes: VecMap::new(),
             host: None,
             hosted_calls: Vec::new(),
             attends_at: None,

@@ -3,8 +3,7 @@
 //! The votes are those of the log at the last change that the answering node has applied, and the sentences are computed
 //! by playing each failure through the engine's own arithmetic ([`cluster_engine::quorum::explain`]).
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::quorum::{self, NodeVote, Votes, Witness, WitnessVote};
 use cluster_engine::state::{Node, NodeState, ResourceState, WitnessState};
 use cluster_engine::{Millis, NodeId};
@@ -138,7 +137,7 @@ impl QuorumView {
     /// The votes as the engine's arithmetic takes them, from the answer of a cluster: the votes, the nodes that are up,
     /// and whether the witness can be used. For `cluster quorum explain`.
     #[must_use]
-    pub fn counted(&self) -> (Votes, BTreeSet<NodeId>, bool) {
+    pub fn counted(&self) -> (Votes, VecSet<NodeId>, bool) {
         let vote = |v: &VoterView| {
             let weight = v.node_weight == 1 && self.quorum_type != quorum::Model::DiskOnly.name();
             (NodeId(v.id), NodeVote { weight, dynamic: v.dynamic_weight == 1 })
@@ -160,7 +159,7 @@ impl QuorumView {
 /// The nodes of the answering node's part of the cluster, as far as it knows. Without quorum nobody declares nodes down
 /// any more: who was heard a moment ago is there. Quorum was lost because others had been silent for the detection time, so that is
 /// less.
-fn up_from(sight: Sight<'_>) -> BTreeSet<NodeId> {
+fn up_from(sight: Sight<'_>) -> VecSet<NodeId> {
     let Sight { state, vantage, facts, .. } = sight;
     let limit = Millis(state.config.detection().0 / 2);
     let is_up = |n: &&Node| {
@@ -182,7 +181,7 @@ fn witness_is_healthy(sight: Sight<'_>) -> bool {
     vantage.quorate && is_online && has_host
 }
 
-fn voter(sight: Sight<'_>, votes: &Votes, up: &BTreeSet<NodeId>, node: &Node) -> VoterView {
+fn voter(sight: Sight<'_>, votes: &Votes, up: &VecSet<NodeId>, node: &Node) -> VoterView {
     let Sight { vantage, facts, .. } = sight;
     let vote = votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
     let is_up = up.contains(&node.id);
@@ -237,7 +236,7 @@ fn witness_word(kind: Witness) -> &'static str {
     }
 }
 
-fn explanation(sight: Sight<'_>, votes: &Votes, up: &BTreeSet<NodeId>, healthy: bool) -> Vec<String> {
+fn explanation(sight: Sight<'_>, votes: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Vec<String> {
     let Sight { state, vantage, .. } = sight;
     let mut sentences = quorum::explain(votes, up, healthy, &|id| names::of_node(state, id));
     if let Some(id) = state.quorum.forced_by {

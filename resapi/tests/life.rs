@@ -222,7 +222,7 @@ fn terminate_wakes_a_waiting_online_and_nothing_is_reported() {
     resource.terminate();
     assert!(began.elapsed() < WAIT, "it was woken, not waited for");
     assert_eq!(resource.reports(), []);
-    assert!(resource.has_logged("Online was given up"));
+    assert!(resource.has_logged("Online was aborted"));
     drop(resource);
     let lines = diary(&name);
     assert_eq!(lines.iter().filter(|line| *line == "woken").count(), 1, "{lines:?}");

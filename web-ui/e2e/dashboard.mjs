@@ -183,7 +183,7 @@ await steps.step('one click answers what would happen, and nothing leaves the pa
   const asked = [];
   page.on('request', (request) => asked.push(request.url()));
   await eventually('the answer is a sentence', async () => new RegExp(`^If ${owner} dies, .*${name}.* quorum is kept`).test(await at('headline').innerText()), SETTLE_MS);
-  await eventually('from twenty runs', async () => /in 20 runs/.test(await at('subline').innerText()), SETTLE_MS);
+  await eventually('from twenty runs', async () => /Based on 20 runs/.test(await at('subline').innerText()), SETTLE_MS);
   await eventually(`${name} moves in the simulation`, async () => !(await inColumn(owner, name)), SETTLE_MS);
   await eventually('other faults stand beside it', async () => (await at('fault').count()) >= 5, SETTLE_MS);
   check(/Quorum lost/.test((await at('fault').allInnerTexts()).find((text) => /die together/.test(text)) ?? ''), `the faults are ${(await at('fault').allInnerTexts()).join(' / ')}`);

@@ -3,6 +3,7 @@
 /// One event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Event {
+    /// Its id.
     pub id: u32,
     /// Its symbol in the message file.
     pub symbol: &'static str,
@@ -20,7 +21,7 @@ const fn row(id: u32, symbol: &'static str, parameters: &'static [&'static str])
     Event { id, symbol, parameters }
 }
 
-/// Every known event.
+/// All of them.
 #[rustfmt::skip]
 pub const ALL: &[Event] = &[
     row(1000, "UNEXPECTED_FATAL_ERROR", &["line", "source module", "error"]),

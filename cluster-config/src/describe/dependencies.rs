@@ -4,9 +4,7 @@
 //! `Dependencies`. How that is laid out is not documented: whatever in it names two resources is taken for a dependency, in the
 //! direction that its names tell.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Hive, Key, Value};
+use clusreg::{Hive, Key, Value, VecMap};
 use cluster_api::names::fold;
 use cluster_api::rpc::Kind;
 use cluster_engine::state::dependency::Expression;
@@ -16,7 +14,7 @@ use crate::findings::{Findings, Mark};
 use crate::references::{Names, subkeys};
 
 /// Expressions by the resources that depend.
-pub(super) type Apart = BTreeMap<Guid, Expression>;
+pub(super) type Apart = VecMap<Guid, Expression>;
 
 /// The expression of one resource, in names.
 pub(super) fn of(key: &Key<'_>, name: &str, apart: &Apart, names: &Names, findings: &mut Findings) -> Option<String> {

@@ -3,8 +3,7 @@
 //! A real cluster is not always what its documentation says, and a file may have been edited. Whatever [`Document::problems`]
 //! would complain of is put right here, and told.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_api::names::{find, fold, same};
 use cluster_api::rpc::Kind;
 use cluster_engine::Guid;
@@ -48,12 +47,12 @@ pub(super) fn make_fit(document: &mut Document, findings: &mut Findings) {
 
 /// Types and rules are known by their names alone.
 fn types_and_rules(document: &mut Document) {
-    let (mut types, mut rules) = (BTreeSet::new(), BTreeSet::new());
+    let (mut types, mut rules) = (VecSet::new(), VecSet::new());
     document.resource_types.iter_mut().for_each(|one| one.name = free(&one.name, Kind::ResourceType, &mut types));
     document.affinity_rules.iter_mut().for_each(|one| one.name = free(&one.name, Kind::AffinityRule, &mut rules));
     let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
     // The same name gives the same one again.
-    resources.for_each(|one| one.type_name = free(&one.type_name, Kind::ResourceType, &mut BTreeSet::new()));
+    resources.for_each(|one| one.type_name = free(&one.type_name, Kind::ResourceType, &mut VecSet::new()));
 }
 
 fn cluster_name(document: &mut Document, findings: &mut Findings) {
@@ -103,7 +102,7 @@ fn guess_nodes(document: &mut Document, findings: &mut Findings) {
 
 /// Types that some resource has stay, with a library that stands for any.
 fn types(document: &mut Document, findings: &mut Findings) {
-    let mut used: BTreeMap<String, (String, usize)> = BTreeMap::new();
+    let mut used: VecMap<String, (String, usize)> = VecMap::new();
     for (_, resource) in document.resources() {
         used.entry(fold(&resource.type_name)).or_insert_with(|| (resource.type_name.clone(), 0)).1 += 1;
     }
@@ -133,7 +132,7 @@ fn types(document: &mut Document, findings: &mut Findings) {
 
 /// Resources that depend on themselves through others: the dependency that closes the circle goes.
 fn circles(group: &mut Group, findings: &mut Findings) {
-    let mut all: BTreeMap<Guid, Expression> = BTreeMap::new();
+    let mut all: VecMap<Guid, Expression> = VecMap::new();
     let names: Vec<String> = group.resources.iter().map(|one| one.name.clone()).collect();
     let name = |id: Guid| usize::try_from(id.0).ok().and_then(|at| names.get(at)).cloned();
     for (number, at) in (0_u128..).zip(0..group.resources.len()) {
@@ -169,18 +168,18 @@ fn circles(group: &mut Group, findings: &mut Findings) {
 
 /// The same for groups that wait for groups. A set waits as each of its groups does.
 fn groups_that_wait(document: &mut Document, findings: &mut Findings) {
-    let mut edges: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut edges: VecMap<String, VecSet<String>> = VecMap::new();
     // What a set waits for, each of its groups waits for.
     let waiting = |set: &str| format!("{}\0", fold(set));
     for set in &document.group_sets {
-        let groups: BTreeSet<String> = set.groups.iter().flatten().map(|name| fold(name)).collect();
+        let groups: VecSet<String> = set.groups.iter().flatten().map(|name| fold(name)).collect();
         for group in &groups {
             edges.entry(group.clone()).or_default().insert(waiting(&set.name));
         }
         edges.entry(fold(&set.name)).or_default().extend(groups);
     }
-    let reaches = |edges: &BTreeMap<String, BTreeSet<String>>, from: &str, to: &str| {
-        let (mut seen, mut open) = (BTreeSet::new(), vec![from.to_owned()]);
+    let reaches = |edges: &VecMap<String, VecSet<String>>, from: &str, to: &str| {
+        let (mut seen, mut open) = (VecSet::new(), vec![from.to_owned()]);
         while let Some(name) = open.pop() {
             if name == to {
                 return true;

@@ -1,8 +1,6 @@
 //! One cluster registry, put together from all that was given. What stands there already is not written again.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Batch, FileTime, Hive, Value};
+use clusreg::{Batch, FileTime, Hive, Value, VecMap};
 use cluster_api::names::find;
 use cluster_api::rpc::Kind;
 use cluster_engine::Guid;
@@ -26,7 +24,7 @@ pub(super) struct Gathered {
     /// Dependencies by names: of some resources nothing but that may be known yet.
     pub(super) expressions: Vec<(String, String)>,
     /// Ids by kind and folded name, of objects that were looked for.
-    ids: BTreeMap<(Kind, String), String>,
+    ids: VecMap<(Kind, String), String>,
 }
 
 impl Gathered {

@@ -4,8 +4,8 @@
 //! What is in files and on disks of the real cluster is not here. So a disk, a share or a program counts only when its path is one of
 //! this system, and an address when it is a loopback address, which every computer has.
 
+use clusreg::VecSet;
 use core::net::IpAddr;
-use std::collections::BTreeSet;
 
 use cluster_api::names::{fold, same};
 
@@ -41,9 +41,9 @@ const RULES: [(&str, Rule); 12] = [
 ];
 
 /// The names of the resources of a group that can be hosted here.
-pub(super) fn hosted(group: &Group) -> BTreeSet<String> {
+pub(super) fn hosted(group: &Group) -> VecSet<String> {
     let fit = group.resources.iter().filter(|one| has_parameters(one));
-    let mut hosted: BTreeSet<String> = fit.map(|one| fold(&one.name)).collect();
+    let mut hosted: VecSet<String> = fit.map(|one| fold(&one.name)).collect();
     // What depends on something that is played is played too, and so on.
     loop {
         let before = hosted.len();

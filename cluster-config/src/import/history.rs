@@ -4,9 +4,9 @@
 //! before it. Most lines say nothing that an onlooker sees; those that do are known by their text, and by that alone: the level
 //! says nothing, and the words differ little between Windows Server 2008 and today.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
-use clusreg::Value;
+use clusreg::{Value, VecMap};
 use cluster_api::rpc::Kind;
 use cluster_engine::{Time, state::kind_word};
 use serde::{Serialize, Serializer};
@@ -124,8 +124,8 @@ pub(super) fn read(text: &str, gathered: &mut Gathered) -> Result<(), String> {
 /// has it too: then the object has not become anything else in between. If it has, the same thing has happened again.
 pub(super) fn put_in_order(history: &mut Vec<Event>) {
     history.sort_by_key(|event| event.at);
-    let mut kept: BTreeMap<What, (Time, Option<String>)> = BTreeMap::new();
-    let mut last: BTreeMap<(Kind, String), What> = BTreeMap::new();
+    let mut kept: VecMap<What, (Time, Option<String>)> = VecMap::new();
+    let mut last: VecMap<(Kind, String), What> = VecMap::new();
     history.retain(|event| {
         let object = (event.what.kind, event.what.name.clone());
         let is_echo = kept.get(&event.what).is_some_and(|(at, node)| {
@@ -143,7 +143,7 @@ pub(super) fn put_in_order(history: &mut Vec<Event>) {
 }
 
 /// Names of nodes by their ids, as far as they are known.
-pub(super) fn names(gathered: &Gathered) -> BTreeMap<String, String> {
+pub(super) fn names(gathered: &Gathered) -> VecMap<String, String> {
     let nodes = crate::references::subkeys(&gathered.hive, "Nodes");
     nodes.filter_map(|key| Some((key.name().to_owned(), key.value("NodeName").and_then(Value::as_sz)?))).collect()
 }
@@ -155,7 +155,7 @@ struct Reader {
     is_local: bool,
     /// UTC is local time and this.
     offset_minutes: i64,
-    names: BTreeMap<String, String>,
+    names: VecMap<String, String>,
 }
 
 impl Reader {

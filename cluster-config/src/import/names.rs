@@ -1,9 +1,7 @@
 //! Names that a cluster of ours cannot have: with brackets, which dependencies are written with, or taken already but for their
 //! case. They are changed in the registry, where everybody else has the object by its id.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, FileTime, Hive, Value};
+use clusreg::{Batch, FileTime, Hive, Value, VecSet};
 use cluster_api::names::fold;
 use cluster_api::rpc::Kind;
 use cluster_engine::state::{check_name, folder, kind_word, limits};
@@ -26,7 +24,7 @@ pub(super) fn make_fit(hive: &mut Hive, findings: &mut Findings) {
         (Kind::GroupSet, "Name"),
     ];
     for (kind, value) in kinds {
-        let mut taken = BTreeSet::new();
+        let mut taken = VecSet::new();
         let named = |key: clusreg::Key<'_>| Some((key.path(), key.value(value)?.as_sz()?));
         for (path, name) in subkeys(hive, folder(kind)).filter_map(named).collect::<Vec<_>>() {
             let new = free(&name, kind, &mut taken);
@@ -40,7 +38,7 @@ pub(super) fn make_fit(hive: &mut Hive, findings: &mut Findings) {
 }
 
 /// A name as near to this one as can be, that nobody has.
-pub(super) fn free(name: &str, kind: Kind, taken: &mut BTreeSet<String>) -> String {
+pub(super) fn free(name: &str, kind: Kind, taken: &mut VecSet<String>) -> String {
     let fit = fitting(name, kind);
     let numbered = (2..).map(|number| format!("{fit} ({number})"));
     let is_free = |name: &String| !taken.contains(&fold(name));

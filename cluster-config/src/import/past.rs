@@ -3,8 +3,7 @@
 //! Both have the names of the REST API, so that the page goes back from the end change by change, as it does with a cluster that
 //! runs (`web-ui/src/report/logged.ts`). What no file tells is left out: a group of which nothing is known has no lane.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_api::rpc::Kind;
 use cluster_engine::Time;
 use serde::Serialize;
@@ -54,14 +53,14 @@ pub fn past(imported: &Imported) -> Option<Json> {
 /// How things stood at the end, as far as that is known.
 fn picture(imported: &Imported, history: &[Event], voters: Option<&[&str]>) -> Json {
     let document = &imported.document;
-    let mut at_end: BTreeMap<(Kind, &str), &str> = BTreeMap::new();
+    let mut at_end: VecMap<(Kind, &str), &str> = VecMap::new();
     for what in imported.state.iter().chain(history.iter().filter(|event| is_lasting(event)).map(|event| &event.what)) {
         at_end.insert((what.kind, &what.name), &what.to);
     }
     let at_end = |kind: Kind, name: &str| at_end.get(&(kind, name)).copied();
 
     // The groups of resources: from the configuration, or from a line that names both. Others stand alone.
-    let mut homes: BTreeMap<&str, &str> =
+    let mut homes: VecMap<&str, &str> =
         document.resources().map(|(group, resource)| (resource.name.as_str(), group.name.as_str())).collect();
     let changed = || history.iter().filter(|event| event.what.kind == Kind::Resource);
     for event in changed() {
@@ -72,7 +71,7 @@ fn picture(imported: &Imported, history: &[Event], voters: Option<&[&str]>) -> J
     changed().for_each(|event| _ = homes.entry(&event.what.name).or_insert(&event.what.name));
 
     let moved = history.iter().filter(|event| event.what.kind == Kind::Group).map(|event| event.what.name.as_str());
-    let groups: BTreeSet<&str> = homes.values().copied().chain(moved).collect();
+    let groups: VecSet<&str> = homes.values().copied().chain(moved).collect();
     let is_wanted = |name: &str| {
         let group = document.groups.iter().find(|group| group.name == name);
         group.is_none_or(|group| group.properties.get("PersistentState") != Some(&Setting::Number(0)))
@@ -107,7 +106,7 @@ fn picture(imported: &Imported, history: &[Event], voters: Option<&[&str]>) -> J
 }
 
 /// The nodes that a log speaks of.
-fn nodes<'a>(state: &'a [What], history: &'a [Event]) -> BTreeSet<&'a str> {
+fn nodes<'a>(state: &'a [What], history: &'a [Event]) -> VecSet<&'a str> {
     let lasting = history.iter().filter(|event| is_lasting(event)).map(|event| &event.what);
     let named = state.iter().chain(lasting).flat_map(|what| match what.kind {
         Kind::Node => vec![what.name.as_str()],
@@ -124,7 +123,7 @@ fn nodes<'a>(state: &'a [What], history: &'a [Event]) -> BTreeSet<&'a str> {
 }
 
 /// Whose votes counted at the end. Without a witness in the configuration and a line about votes nobody knows.
-fn quorum(imported: &Imported, nodes: &BTreeSet<&str>, voters: Option<&[&str]>) -> Json {
+fn quorum(imported: &Imported, nodes: &VecSet<&str>, voters: Option<&[&str]>) -> Json {
     let witness = imported.document.quorum.as_ref().and_then(|quorum| quorum.witness.as_deref());
     if voters.is_none() && witness.is_none() {
         return Json::Null;

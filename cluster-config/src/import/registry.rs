@@ -3,9 +3,7 @@
 //! 1. Support loads the hive of a dead cluster under another name; then the keys stand below that one.
 //! 2. A file is cut, or somebody has edited it. Each key is read by itself, so that one wrong line costs one value.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Batch, Command, reg_text};
+use clusreg::{Batch, Command, VecMap, reg_text};
 use cluster_api::names::same;
 
 use super::gathered::Gathered;
@@ -72,7 +70,7 @@ fn sections(text: &str) -> Vec<Section<'_>> {
 
 /// The name under which the hive of the cluster is loaded.
 fn root<'a>(sections: &[Section<'a>]) -> Option<&'a str> {
-    let mut signs: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut signs: VecMap<&str, usize> = VecMap::new();
     for section in sections {
         let Some(rest) = machine(section.path) else { continue };
         let mut names = rest.split('\\');

@@ -65,7 +65,7 @@ fn private_names(document: &mut Document, rename: &impl Fn(&str) -> String, find
         let (dropped, kept): (Settings, Settings) = renamed.partition(|(_, setting)| is_binary(setting));
         *settings = kept;
         if !dropped.is_empty() {
-            let names = listed(&dropped.into_keys().collect::<Vec<_>>());
+            let names = listed(&dropped.into_iter().map(|(name, _)| name).collect::<Vec<_>>());
             findings.add(Mark::LeftOut, what, format!("{names}: binary values may contain host names"));
         }
     };

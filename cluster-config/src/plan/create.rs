@@ -3,9 +3,7 @@
 //! The import gets a registry text of the new objects alone. What is here already stands in it only as far as the new ones
 //! need it: a group that gets another resource.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Batch, Value, ValueType};
+use clusreg::{Batch, Value, ValueType, VecMap};
 use cluster_api::names::{find as find_name, fold, same};
 use cluster_api::rpc::Kind;
 use cluster_engine::state::RULE_TYPES;
@@ -33,8 +31,8 @@ pub(super) fn counterpart(state: &ClusterState, group: &Group) -> Option<Guid> {
 
 /// The ids of all groups and resources of the document by their folded names, whether they are here already or not.
 struct Ids {
-    groups: BTreeMap<String, Guid>,
-    resources: BTreeMap<String, Guid>,
+    groups: VecMap<String, Guid>,
+    resources: VecMap<String, Guid>,
 }
 
 impl Ids {

@@ -1,8 +1,6 @@
 //! What objects that are here have to do with each other: groups in sets, dependencies, checkpoints.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecSet};
 use cluster_api::names::{find as find_name, same};
 use cluster_api::rpc::Kind;
 use cluster_engine::state::RULE_TYPES;
@@ -53,14 +51,14 @@ impl Planner<'_> {
 
     fn groups_of(&mut self, set: &Object, what: &str, wanted: Option<&[String]>) -> Vec<String> {
         let Some(wanted) = wanted.or(self.exact.then_some(&[])) else { return Vec::new() };
-        let mut ids = BTreeSet::new();
+        let mut ids = VecSet::new();
         for name in wanted {
             match self.trial.state.find_group(name) {
                 Some(group) => drop(ids.insert(group.id)),
                 None => self.leave(what, format!("its group '{name}' is not here")),
             }
         }
-        let present: BTreeSet<Guid> = self.trial.state.groups_in(set).into_iter().collect();
+        let present: VecSet<Guid> = self.trial.state.groups_in(set).into_iter().collect();
         let mut details = Vec::new();
         let name = |planner: &Self, id| {
             planner.trial.state.groups.get(&id).map_or_else(String::new, |g| g.config.name.clone())
@@ -84,7 +82,7 @@ impl Planner<'_> {
 
     fn providers(&mut self, object: &Object, what: &str, wanted: Option<&[String]>) {
         let Some(wanted) = wanted.or(self.exact.then_some(&[])) else { return };
-        let mut providers = BTreeSet::new();
+        let mut providers = VecSet::new();
         for name in wanted {
             let found =
                 find(&self.trial.state, Kind::Group, name).or_else(|| find(&self.trial.state, Kind::GroupSet, name));
@@ -93,7 +91,7 @@ impl Planner<'_> {
                 None => self.leave(what, format!("it depends on '{name}', which is not here")),
             }
         }
-        let present: BTreeSet<String> = self.trial.state.providers(object).iter().map(Object::id).collect();
+        let present: VecSet<String> = self.trial.state.providers(object).iter().map(Object::id).collect();
         if providers == present {
             return;
         }

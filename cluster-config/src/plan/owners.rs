@@ -1,7 +1,6 @@
 //! Nodes that groups prefer, and nodes that may host resources.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_api::rpc::Kind;
 use cluster_engine::state::{Command, Resource as Known};
 use cluster_engine::{Guid, NodeId};
@@ -80,13 +79,13 @@ impl Planner<'_> {
         goes
     }
 
-    fn may_host(&self, known: &Known) -> BTreeSet<NodeId> {
+    fn may_host(&self, known: &Known) -> VecSet<NodeId> {
         let everybody = || self.trial.state.nodes.keys().copied().collect();
         known.config.possible.clone().map_or_else(everybody, |list| list.into_iter().collect())
     }
 
     /// `None`: the document does not say.
-    fn wanted_hosts(&mut self, what: &str, resource: &Resource) -> Option<BTreeSet<NodeId>> {
+    fn wanted_hosts(&mut self, what: &str, resource: &Resource) -> Option<VecSet<NodeId>> {
         if let Some(names) = &resource.possible_owners {
             // Tells those that are not here.
             self.node_ids(what, names);
@@ -96,9 +95,9 @@ impl Planner<'_> {
     }
 
     /// Where nobody is left there is no list, which is no restriction.
-    fn hosts_by_name(&self, resource: &Resource) -> Option<BTreeSet<NodeId>> {
+    fn hosts_by_name(&self, resource: &Resource) -> Option<VecSet<NodeId>> {
         let names = resource.possible_owners.as_ref()?;
-        let nodes: BTreeSet<NodeId> =
+        let nodes: VecSet<NodeId> =
             names.iter().filter_map(|name| self.trial.state.find_node(name)).map(|node| node.id).collect();
         Some(if nodes.is_empty() { self.trial.state.nodes.keys().copied().collect() } else { nodes })
     }

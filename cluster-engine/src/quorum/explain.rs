@@ -3,7 +3,7 @@
 //! The sentences are computed by playing each failure through the rules, never by a rule of thumb of their own; so they
 //! say what the cluster would do.
 
-use std::collections::{BTreeMap, BTreeSet};
+use clusreg::{VecMap, VecSet};
 
 use super::model::{Voter, Votes};
 use super::rules::{Standing, WitnessAccess, needed, rebalance, standing};
@@ -17,7 +17,7 @@ use crate::NodeId;
 #[must_use]
 pub fn explain(
     votes: &Votes,
-    up: &BTreeSet<NodeId>,
+    up: &VecSet<NodeId>,
     witness_healthy: bool,
     name: &dyn Fn(NodeId) -> String,
 ) -> Vec<String> {
@@ -37,7 +37,7 @@ pub fn explain(
 
 struct Seen<'a> {
     votes: &'a Votes,
-    up: &'a BTreeSet<NodeId>,
+    up: &'a VecSet<NodeId>,
     witness_healthy: bool,
     name: &'a dyn Fn(NodeId) -> String,
 }
@@ -84,11 +84,11 @@ impl Seen<'_> {
     fn failures(&self) -> Vec<String> {
         let nodes = self.up.iter().filter(|id| self.votes.nodes.contains_key(id)).map(|id| Voter::Node(*id));
         let witness = self.votes.witness.filter(|_| self.witness_healthy).map(|w| Voter::Witness(w.kind));
-        let mut by_outcome: BTreeMap<Option<(usize, usize)>, BTreeSet<Voter>> = BTreeMap::new();
+        let mut by_outcome: VecMap<Option<(usize, usize)>, VecSet<Voter>> = VecMap::new();
         for voter in nodes.chain(witness) {
             by_outcome.entry(self.outcome(voter)).or_default().insert(voter);
         }
-        let sentence = |(outcome, voters): (Option<(usize, usize)>, BTreeSet<Voter>)| {
+        let sentence = |(outcome, voters): (Option<(usize, usize)>, VecSet<Voter>)| {
             let who = self.listed(voters, "or");
             match outcome {
                 None => format!("If {who} fails next, the cluster stops."),
@@ -141,7 +141,7 @@ impl Seen<'_> {
         access(self.witness_healthy)
     }
 
-    fn listed(&self, voters: BTreeSet<Voter>, word: &str) -> String {
+    fn listed(&self, voters: VecSet<Voter>, word: &str) -> String {
         let names: Vec<String> = voters
             .into_iter()
             .map(|voter| match voter {

@@ -5,8 +5,7 @@
 //! in two. Nothing comes back in the meantime. Whoever is left gets the witness if that has not failed: with nobody else
 //! there the arbitration has one contender.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -68,9 +67,9 @@ pub enum Side {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Split {
     /// The side of the first node.
-    pub left: BTreeSet<NodeId>,
+    pub left: VecSet<NodeId>,
     /// The others.
-    pub right: BTreeSet<NodeId>,
+    pub right: VecSet<NodeId>,
     /// The side that gets the witness; `None`: neither, or there is none.
     pub witness: Option<Side>,
     /// The side that goes on; `None`: neither.
@@ -99,8 +98,8 @@ pub fn explore(nodes: u32, model: Model, dynamic_quorum: bool) -> Result<Table, 
     if !(1..=MAX_NODES).contains(&nodes) {
         return Err(ExploreFault::Nodes(nodes));
     }
-    let all: BTreeSet<NodeId> = (1..=nodes).map(NodeId).collect();
-    let weights: BTreeMap<NodeId, bool> = all.iter().map(|id| (*id, true)).collect();
+    let all: VecSet<NodeId> = (1..=nodes).map(NodeId).collect();
+    let weights: VecMap<NodeId, bool> = all.iter().map(|id| (*id, true)).collect();
     let votes = Votes::new(model, &weights, dynamic_quorum, None).expect("1 to 5 nodes, each with a vote");
     let witness = model.witness();
     let whole = World { votes: rebalance(&votes, &all, witness.is_some()), up: all, witness };
@@ -117,7 +116,7 @@ pub fn explore(nodes: u32, model: Model, dynamic_quorum: bool) -> Result<Table, 
 #[derive(Clone)]
 struct World {
     votes: Votes,
-    up: BTreeSet<NodeId>,
+    up: VecSet<NodeId>,
     /// The witness, while it is there.
     witness: Option<Witness>,
 }
@@ -125,7 +124,7 @@ struct World {
 impl World {
     /// What becomes of it when these fail at the same moment; `None`: it stops.
     fn lose(&self, lost: &[Voter]) -> Option<World> {
-        let up: BTreeSet<NodeId> = self.up.iter().copied().filter(|id| !lost.contains(&Voter::Node(*id))).collect();
+        let up: VecSet<NodeId> = self.up.iter().copied().filter(|id| !lost.contains(&Voter::Node(*id))).collect();
         let witness = self.witness.filter(|kind| !lost.contains(&Voter::Witness(*kind)));
         let access = if witness.is_some() { WitnessAccess::Reachable } else { WitnessAccess::Unreachable };
         match standing(&self.votes, &up, access) {
@@ -166,13 +165,13 @@ fn one_by_one(whole: &World) -> Vec<OneByOne> {
         let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>() * if witness_lost { nodes_lost + 1 } else { 1 };
         OneByOne { nodes_lost, witness_lost, orders, reached: 0, survived: 0, fatal: Vec::new() }
     };
-    let mut table: BTreeMap<(bool, u32), OneByOne> = rows(whole).into_iter().map(|key| (key, empty(key))).collect();
+    let mut table: VecMap<(bool, u32), OneByOne> = rows(whole).into_iter().map(|key| (key, empty(key))).collect();
     walk(whole, &mut Vec::new(), &mut table);
     table.into_values().collect()
 }
 
 /// Lets each part fail that is still there, after those in `order`.
-fn walk(world: &World, order: &mut Vec<Voter>, table: &mut BTreeMap<(bool, u32), OneByOne>) {
+fn walk(world: &World, order: &mut Vec<Voter>, table: &mut VecMap<(bool, u32), OneByOne>) {
     for part in world.parts() {
         order.push(part);
         // There is no row for the loss of the last node.
@@ -193,7 +192,7 @@ fn walk(world: &World, order: &mut Vec<Voter>, table: &mut BTreeMap<(bool, u32),
 fn at_once(whole: &World) -> Vec<AtOnce> {
     let empty =
         |(witness_lost, nodes_lost)| AtOnce { nodes_lost, witness_lost, cases: 0, survived: 0, fatal: Vec::new() };
-    let mut table: BTreeMap<(bool, u32), AtOnce> = rows(whole).into_iter().map(|key| (key, empty(key))).collect();
+    let mut table: VecMap<(bool, u32), AtOnce> = rows(whole).into_iter().map(|key| (key, empty(key))).collect();
     for lost in subsets(&whole.parts()) {
         if let Some(entry) = table.get_mut(&row(&lost)) {
             entry.cases += 1;
@@ -215,13 +214,13 @@ fn splits(whole: &World) -> Vec<Split> {
     }
     let mut found = Vec::new();
     for with_first in subsets(others) {
-        let left: BTreeSet<NodeId> = with_first.iter().copied().chain([*first]).collect();
-        let right: BTreeSet<NodeId> = whole.up.difference(&left).copied().collect();
+        let left: VecSet<NodeId> = with_first.iter().copied().chain([*first]).collect();
+        let right: VecSet<NodeId> = whole.up.difference(&left).copied().collect();
         if right.is_empty() {
             continue;
         }
         for witness in &places {
-            let keeps = |side: Side, nodes: &BTreeSet<NodeId>| {
+            let keeps = |side: Side, nodes: &VecSet<NodeId>| {
                 let access = if *witness == Some(side) { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
                 standing(&whole.votes, nodes, access) == Standing::Keeps
             };

@@ -4,10 +4,10 @@
 //! the moment. The two differ as soon as votes follow the membership (dynamic quorum): a node has the vote that an
 //! administrator gave it (`NodeWeight`), and it is in force only while the cluster lets it count (`DynamicWeight`).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
+use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -173,7 +173,7 @@ pub struct WitnessVote {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Votes {
     /// Every node of the cluster, up or not, with a vote or without.
-    pub nodes: BTreeMap<NodeId, NodeVote>,
+    pub nodes: VecMap<NodeId, NodeVote>,
     /// The witness, when one is configured.
     pub witness: Option<WitnessVote>,
     /// `DynamicQuorum`: votes follow the membership.
@@ -203,7 +203,7 @@ impl Votes {
     /// [`VotesFault`] says what cannot be.
     pub fn new(
         model: Model,
-        weights: &BTreeMap<NodeId, bool>,
+        weights: &VecMap<NodeId, bool>,
         dynamic_quorum: bool,
         lower_priority: Option<NodeId>,
     ) -> Result<Votes, VotesFault> {
@@ -238,7 +238,7 @@ impl Votes {
 
     /// Those whose vote is in force.
     #[must_use]
-    pub fn voters(&self) -> BTreeSet<Voter> {
+    pub fn voters(&self) -> VecSet<Voter> {
         let nodes = self.nodes.keys().filter(|id| self.has_vote(**id)).map(|id| Voter::Node(*id));
         let witness = self.witness.filter(|w| w.dynamic).map(|w| Voter::Witness(w.kind));
         nodes.chain(witness).collect()

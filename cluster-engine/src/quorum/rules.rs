@@ -4,8 +4,7 @@
 //! number of votes odd, so that every split into two leaves one side with more than half. That is how a cluster can
 //! shrink to its last node, one failure at a time. It does not help when more than half of the votes go at once.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 
 use super::model::{NodeVote, Voter, Votes, WitnessVote};
@@ -44,7 +43,7 @@ pub fn needed(votes: &Votes) -> usize {
 /// each loss of contact, with the votes that were agreed on last. Ids that are no nodes of the cluster count for nothing;
 /// a part without any node is `Lost`, whatever it owns.
 #[must_use]
-pub fn standing(votes: &Votes, reachable: &BTreeSet<NodeId>, witness: WitnessAccess) -> Standing {
+pub fn standing(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAccess) -> Standing {
     if !reachable.iter().any(|id| votes.nodes.contains_key(id)) {
         return Standing::Lost;
     }
@@ -76,7 +75,7 @@ pub fn standing(votes: &Votes, reachable: &BTreeSet<NodeId>, witness: WitnessAcc
 ///
 /// Without dynamic quorum every configured vote is in force, always.
 #[must_use]
-pub fn rebalance(votes: &Votes, up: &BTreeSet<NodeId>, witness_healthy: bool) -> Votes {
+pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> Votes {
     rebalance_beside(votes, up, witness_healthy, None)
 }
 
@@ -84,11 +83,11 @@ pub fn rebalance(votes: &Votes, up: &BTreeSet<NodeId>, witness_healthy: bool) ->
 /// `LowerQuorumPriorityNodeID` names the leader. One that gives up its own vote must hand over first, and its successor
 /// waits for the fence of a dead node from the beginning: the groups of that node would move a detection time later.
 #[must_use]
-pub fn rebalance_beside(votes: &Votes, up: &BTreeSet<NodeId>, witness_healthy: bool, leader: Option<NodeId>) -> Votes {
+pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool, leader: Option<NodeId>) -> Votes {
     if !votes.dynamic_quorum {
         return configured(votes);
     }
-    let mut voting: BTreeSet<NodeId> = up.iter().copied().filter(|id| may_vote(votes, *id)).collect();
+    let mut voting: VecSet<NodeId> = up.iter().copied().filter(|id| may_vote(votes, *id)).collect();
     if voting.is_empty() {
         return votes.clone();
     }
@@ -114,8 +113,8 @@ pub fn rebalance_beside(votes: &Votes, up: &BTreeSet<NodeId>, witness_healthy: b
 /// is still there to agree, and where it held the only one of two, the other gets it (reference 7.5). Nothing changes when
 /// no other node can vote: then the cluster stops with it.
 #[must_use]
-pub fn leave(votes: &Votes, up: &BTreeSet<NodeId>, leaver: NodeId, witness_healthy: bool) -> Votes {
-    let stay: BTreeSet<NodeId> = up.iter().copied().filter(|id| *id != leaver).collect();
+pub fn leave(votes: &Votes, up: &VecSet<NodeId>, leaver: NodeId, witness_healthy: bool) -> Votes {
+    let stay: VecSet<NodeId> = up.iter().copied().filter(|id| *id != leaver).collect();
     rebalance(votes, &stay, witness_healthy)
 }
 
@@ -140,7 +139,7 @@ pub enum Change {
 /// There is one exception: a witness has to lose its vote before another kind of witness can get one. To replace it when
 /// the margin is 1 and it is present itself, wait until another voter is back.
 #[must_use]
-pub fn next_change(from: &Votes, to: &Votes, up: &BTreeSet<NodeId>, witness_healthy: bool) -> Option<Change> {
+pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> Option<Change> {
     let (before, after) = (from.voters(), to.voters());
     let is_present = |voter: &Voter| match voter {
         Voter::Node(id) => up.contains(id),

@@ -2,9 +2,9 @@
 //!
 //! The rest of it stands in `ready.rs` (turning raft-rs's readies into outs) and `requests.rs` (proposals, reads, changes).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use clusreg::{VecMap, VecSet};
 use raft::eraftpb::{Message, MessageType};
 use raft::{Config, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole};
 
@@ -53,16 +53,16 @@ pub struct Replica {
     pub(super) applied: u64,
     pub(super) voters: Voters,
     /// The voters from each index on, as far back as the newest snapshot.
-    pub(super) history: BTreeMap<u64, Voters>,
+    pub(super) history: VecMap<u64, Voters>,
     /// A member has joined that the newest snapshot does not name.
     pub(super) has_newcomer: bool,
     pub(super) reads: Reads,
     /// The last `Out::Role`.
     pub(super) announced: Option<(u64, Option<VoterId>, bool)>,
     /// When each member was last heard from, in ticks.
-    heard: BTreeMap<VoterId, u64>,
+    heard: VecMap<VoterId, u64>,
     /// For how many ticks each follower has been waited for with a snapshot.
-    snapshot_waits: BTreeMap<u64, u32>,
+    snapshot_waits: VecMap<u64, u32>,
     /// For how many ticks this replica has led without a vote.
     resigning: Option<u32>,
     /// Term and index of the last acknowledgement to a leader.
@@ -143,12 +143,12 @@ impl Replica {
             installing: None,
             applied: image.index,
             voters: image.voters.clone(),
-            history: BTreeMap::from([(image.index, image.voters.clone())]),
+            history: VecMap::from([(image.index, image.voters.clone())]),
             has_newcomer: false,
             reads: Reads::default(),
             announced: None,
-            heard: BTreeMap::new(),
-            snapshot_waits: BTreeMap::new(),
+            heard: VecMap::new(),
+            snapshot_waits: VecMap::new(),
             resigning: None,
             acknowledged: (0, 0),
             last_led,
@@ -326,8 +326,7 @@ impl Replica {
             return self.leader().is_some();
         }
         let recent = |at: &u64| self.ticks - at <= u64::from(self.config.election_ticks);
-        let mut present: BTreeSet<VoterId> =
-            self.heard.iter().filter(|(_, at)| recent(at)).map(|(id, _)| *id).collect();
+        let mut present: VecSet<VoterId> = self.heard.iter().filter(|(_, at)| recent(at)).map(|(id, _)| *id).collect();
         present.insert(self.config.id);
         self.voters.has_majority(&present)
     }
@@ -431,7 +430,7 @@ impl Replica {
         if !leads && self.snapshot_waits.is_empty() {
             return;
         }
-        let awaited: BTreeSet<u64> = self
+        let awaited: VecSet<u64> = self
             .raw
             .raft
             .prs()

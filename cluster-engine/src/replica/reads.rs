@@ -3,14 +3,14 @@
 //! One round asks a majority "do I still lead?" for all reads that have gathered, then the next may start. So the number
 //! of messages does not grow with the number of reads, and reads cost no disk writes (docs/raft.md rule 5).
 
-use std::collections::{BTreeMap, BTreeSet};
+use clusreg::{VecMap, VecSet};
 
 use super::outputs::{MAX_WAITING_READS, Refused};
 
 #[derive(Default)]
 pub(super) struct Reads {
     /// Every context that has no answer yet.
-    waiting: BTreeSet<u64>,
+    waiting: VecSet<u64>,
     /// Asked for since the round under way was opened.
     gathered: Vec<u64>,
     /// The number of the newest round; never used twice in the life of a replica.
@@ -18,7 +18,7 @@ pub(super) struct Reads {
     /// The round under way: its number, the term it was opened in, its reads.
     round: Option<(u64, u64, Vec<u64>)>,
     /// Confirmed at an index, waiting until that is applied.
-    confirmed: BTreeMap<u64, Vec<u64>>,
+    confirmed: VecMap<u64, Vec<u64>>,
 }
 
 impl Reads {

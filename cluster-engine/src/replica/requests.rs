@@ -161,7 +161,7 @@ impl Replica {
     /// The voters or the newest snapshot have changed.
     pub(super) fn look_for_newcomers(&mut self) {
         let named = &self.snapshot().voters;
-        self.has_newcomer = self.voters.voters.union(&self.voters.learners).any(|id| !named.has(*id));
+        self.has_newcomer = self.voters.voters.iter().chain(&self.voters.learners).any(|id| !named.has(*id));
     }
 
     fn check_leading(&self) -> Result<(), Refused> {

@@ -4,9 +4,8 @@
 //! restart the driver hands back one [`Stored`]. [`Stored::write`] is the reference for what a store has to do: a real
 //! store may lay the bytes out as it likes, as long as reading them back gives the same `Stored`.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -116,7 +115,7 @@ pub enum Write {
     /// go, and **every entry above stays**.
     Compact(SnapshotImage),
     /// Replaces what is remembered of other stores.
-    Memory(BTreeMap<VoterId, Remembered>),
+    Memory(VecMap<VoterId, Remembered>),
 }
 
 /// Everything a store gives back at a start. The entries follow the snapshot without a gap.
@@ -129,7 +128,7 @@ pub struct Stored {
     /// What follows the snapshot.
     pub entries: Vec<LogEntry>,
     /// What is remembered of the stores of other nodes.
-    pub memory: BTreeMap<VoterId, Remembered>,
+    pub memory: VecMap<VoterId, Remembered>,
 }
 
 /// Why a store cannot be used. None of these can come from the writes of a replica: the store was damaged or mixed up.

@@ -10,7 +10,7 @@
 //! 2. Between two turns lie [`ReplicaConfig::turn_ticks`]. Where elections take longer than that, because wires or disks are
 //!    slow, votes are split after all; each term without a leader doubles the distance, up to [`MOST_DOUBLED`] times.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use super::config::ReplicaConfig;
 use super::voters::VoterId;
@@ -28,7 +28,7 @@ pub(super) struct LastLed {
 }
 
 /// The election time-out of a replica in a term: a pure function, so that runs replay (docs/raft.md section 4).
-pub(super) fn wait(config: &ReplicaConfig, voters: &BTreeSet<VoterId>, last: LastLed, term: u64) -> usize {
+pub(super) fn wait(config: &ReplicaConfig, voters: &VecSet<VoterId>, last: LastLed, term: u64) -> usize {
     if config.sabotage.no_turns {
         return config.shortest_wait();
     }
@@ -37,13 +37,13 @@ pub(super) fn wait(config: &ReplicaConfig, voters: &BTreeSet<VoterId>, last: Las
 }
 
 /// How many stand before this one.
-fn turn(config: &ReplicaConfig, voters: &BTreeSet<VoterId>, last: LastLed, term: u64) -> usize {
+fn turn(config: &ReplicaConfig, voters: &VecSet<VoterId>, last: LastLed, term: u64) -> usize {
     let count = voters.len().max(1);
     let first = match last.leader.filter(|_| last.term == term) {
-        Some(leader) => voters.range(..=leader).count(),
+        Some(leader) => voters.partition_point(|id| *id <= leader),
         None => (scramble(config.seed ^ scramble(term)) % count as u64) as usize,
     };
-    let own = voters.range(..config.id).count();
+    let own = voters.partition_point(|id| *id < config.id);
     (own + count - first % count) % count
 }
 
@@ -61,7 +61,7 @@ mod tests {
 
     /// How long each of the voters waits, in order of their ids.
     fn waits(voters: &[u64], last: LastLed, term: u64) -> Vec<usize> {
-        let set: BTreeSet<VoterId> = voters.iter().copied().map(VoterId).collect();
+        let set: VecSet<VoterId> = voters.iter().copied().map(VoterId).collect();
         set.iter().map(|id| wait(&ReplicaConfig::node(*id, 7), &set, last, term)).collect()
     }
 
@@ -79,7 +79,7 @@ mod tests {
     #[test]
     fn terms_without_a_leader_begin_elsewhere_and_take_more_time() {
         let last = LastLed { term: 5, leader: Some(VoterId(1)) };
-        let mut firsts = BTreeSet::new();
+        let mut firsts = VecSet::new();
         for term in 6..60 {
             let waits = waits(&[1, 2, 3, 4, 5], last, term);
             let mut sorted = waits.clone();

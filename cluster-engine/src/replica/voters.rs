@@ -4,9 +4,9 @@
 //! has forgotten what it voted for. The quorum witness is a voter like any other. Sets change one step at a time, by
 //! entries of the log itself, and a change holds from the moment it is applied (docs/raft.md section 4, docs/witness.md).
 
-use std::collections::BTreeSet;
 use std::fmt;
 
+use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -29,9 +29,9 @@ impl fmt::Display for VoterId {
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Voters {
     /// Those who elect a leader and of whom a majority makes an entry committed.
-    pub voters: BTreeSet<VoterId>,
+    pub voters: VecSet<VoterId>,
     /// Those who receive the log without a say (node weight 0, newcomers, every node under disk-only quorum).
-    pub learners: BTreeSet<VoterId>,
+    pub learners: VecSet<VoterId>,
 }
 
 /// What is wrong with a set of voters that came from a store or from another replica.
@@ -71,12 +71,12 @@ impl Voters {
     }
 
     /// Every member, sorted by id.
-    pub fn members(&self) -> BTreeSet<VoterId> {
-        self.voters.union(&self.learners).copied().collect()
+    pub fn members(&self) -> VecSet<VoterId> {
+        &self.voters | &self.learners
     }
 
     /// True when `present` holds a majority of the voters.
-    pub fn has_majority(&self, present: &BTreeSet<VoterId>) -> bool {
+    pub fn has_majority(&self, present: &VecSet<VoterId>) -> bool {
         self.voters.intersection(present).count() > self.voters.len() / 2
     }
 

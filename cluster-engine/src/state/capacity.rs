@@ -12,8 +12,7 @@
 //!
 //! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group: 1, it is not balanced.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 
 use super::affinity::Bonds;
@@ -36,7 +35,7 @@ const EVERY: Millis = Millis::seconds(1800);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Capacity {
     /// Groups that were taken offline in favour of others, and for which ones.
-    pub preempted: BTreeMap<Guid, Guid>,
+    pub preempted: VecMap<Guid, Guid>,
     /// When the balancer looks next.
     pub balance_at: Option<Time>,
 }

@@ -10,8 +10,7 @@
 //! Only the nodes know whether there was a cluster: after a loss of power the state still shows everybody as up. So the first
 //! one says so when it starts. Two may believe to be the first: what counts is who has started since the state that they knew.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
@@ -29,13 +28,13 @@ pub struct ColdStart {
     /// The log index at which a node started last.
     pub last_start: u64,
     /// Groups that are not started, although they are wanted online.
-    pub kept: BTreeSet<Guid>,
+    pub kept: VecSet<Guid>,
     /// Groups that wait for their preferred nodes.
-    pub waiting: BTreeSet<Guid>,
+    pub waiting: VecSet<Guid>,
     /// Until then.
     pub until: Option<Time>,
     /// Nodes that have started since. The state may show others as up that died with the cluster.
-    pub started: BTreeSet<NodeId>,
+    pub started: VecSet<NodeId>,
 }
 
 impl ColdStart {
@@ -58,7 +57,7 @@ impl ClusterState {
         let own = |group: &&Group| matches!(group.config.group_type, CORE_GROUP | AVAILABLE_STORAGE);
         let quorum = self.quorum_resource().map(|r| r.group);
         let groups = self.groups.values().filter(|group| !own(group) && Some(group.id) != quorum);
-        let (mut kept, mut waiting) = (BTreeSet::new(), BTreeSet::new());
+        let (mut kept, mut waiting) = (VecSet::new(), VecSet::new());
         for group in groups.filter(|group| self.resources_of(group.id).any(|r| self.is_wanted(r))) {
             let homes = self.homes(group);
             let may_come = |home: &NodeId| {
@@ -86,12 +85,12 @@ impl ClusterState {
             effects.tell(Level::Information, Component::Rcm, None, text).why =
                 vec![format!("the cluster starts, and ClusterGroupWaitDelay is {seconds} s")];
         }
-        let (last_start, started) = (self.later.cold.last_start, BTreeSet::new());
+        let (last_start, started) = (self.later.cold.last_start, VecSet::new());
         self.later.cold = ColdStart { last_start, kept, waiting, until, started };
         Answer::Done
     }
 
-    fn names(&self, groups: &BTreeSet<Guid>) -> String {
+    fn names(&self, groups: &VecSet<Guid>) -> String {
         let names = groups.iter().filter_map(|id| self.groups.get(id)).map(|g| format!("'{}'", g.config.name));
         names.collect::<Vec<_>>().join(", ")
     }

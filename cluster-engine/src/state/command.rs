@@ -3,9 +3,7 @@
 //! A command is proposed by some node's engine, ordered by the leader, and applied by every node in the same order. What
 //! it means is decided when it is applied, by the same code on the same state, so every node decides alike.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecSet};
 use serde::{Deserialize, Serialize};
 
 use super::functional_level::FunctionalLevel;
@@ -183,7 +181,7 @@ pub enum Command {
     /// The node has these addresses, each on a network of its own: `127.1.0.1/16`.
     SetInterfaces { node: NodeId, addresses: Vec<String> },
     /// What the nodes hear on each network has changed: these links are lost, and no others.
-    LinksChanged { lost: BTreeSet<LostLink> },
+    LinksChanged { lost: VecSet<LostLink> },
     /// The program that this node runs now reaches this functional level.
     ProgramReaches { node: NodeId, level: FunctionalLevel },
     /// ClusterUpgradeFunctionalLevel: as high as all nodes reach. Without `perform` it is only checked.

@@ -1,7 +1,6 @@
 //! Dependency expressions: an AND of sets, each set an OR of providers (reference 03.1, 03.4).
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 
 use super::limits;
@@ -61,7 +60,7 @@ impl Expression {
                 sets.push(reader.set(&resolve)?);
             }
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = VecSet::new();
         if let Some(twice) = sets.iter().flatten().find(|p| !seen.insert(**p)) {
             return Err(Refusal::new(
                 code::ERROR_DEPENDENCY_ALREADY_EXISTS,
@@ -102,7 +101,7 @@ impl Expression {
 ///
 /// # Errors
 /// 1059 for a cycle, 5929 for more than 100 levels.
-pub fn check_shape(dependent: Guid, expression: &Expression, all: &BTreeMap<Guid, Expression>) -> Result<(), Refusal> {
+pub fn check_shape(dependent: Guid, expression: &Expression, all: &VecMap<Guid, Expression>) -> Result<(), Refusal> {
     let providers = |id: Guid| -> Vec<Guid> {
         if id == dependent {
             expression.providers().collect()
@@ -111,8 +110,8 @@ pub fn check_shape(dependent: Guid, expression: &Expression, all: &BTreeMap<Guid
         }
     };
     // Depth of each resource, providers first, without recursion: a resource is finished when all its providers are.
-    let mut depth: BTreeMap<Guid, usize> = BTreeMap::new();
-    let mut open: BTreeSet<Guid> = BTreeSet::new();
+    let mut depth: VecMap<Guid, usize> = VecMap::new();
+    let mut open: VecSet<Guid> = VecSet::new();
     let mut stack: Vec<Guid> = all.keys().copied().chain([dependent]).collect();
     while let Some(&id) = stack.last() {
         if depth.contains_key(&id) {

@@ -7,9 +7,7 @@
 //! group where it is; then the drain ends as Failed (event 1677), and the rest of the node is drained all the same. A node
 //! whose service stops asks nobody: whatever the answer, nothing goes on running there.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecSet};
 
 use super::characteristics::VETO_DRAIN;
 use super::command::{Answer, Failback};
@@ -96,7 +94,7 @@ impl ClusterState {
                 continue;
             }
             let has_say = |r: &&Resource| r.is_said_to(VETO_DRAIN) && r.state.is_active();
-            let waiting: BTreeSet<Guid> = self.resources_of(group_id).filter(has_say).map(|r| r.id).collect();
+            let waiting: VecSet<Guid> = self.resources_of(group_id).filter(has_say).map(|r| r.id).collect();
             if waiting.is_empty() {
                 self.drive_off(group_id, target, effects);
             } else if let Some(group) = self.groups.get_mut(&group_id) {

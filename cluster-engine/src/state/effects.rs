@@ -1,6 +1,6 @@
 //! What one entry of the log did besides changing the state: the notices it made and the groups it touched.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use crate::Guid;
 use crate::Time;
@@ -13,16 +13,16 @@ pub(super) struct Effects {
     pub(super) index: u64,
     pub(super) notices: Vec<Notice>,
     /// Groups in which something may have to happen now.
-    pub(super) touched: BTreeSet<Guid>,
+    pub(super) touched: VecSet<Guid>,
     /// Groups that were touched, and looked at since.
-    pub(super) settled: BTreeSet<Guid>,
+    pub(super) settled: VecSet<Guid>,
     /// Something has ended, or room is counted otherwise: groups may have waited for that.
     pub(super) made_room: bool,
 }
 
 impl Effects {
     pub(super) fn new(index: u64, at: Time) -> Effects {
-        Effects { at, index, notices: Vec::new(), touched: BTreeSet::new(), settled: BTreeSet::new(), made_room: false }
+        Effects { at, index, notices: Vec::new(), touched: VecSet::new(), settled: VecSet::new(), made_room: false }
     }
 
     pub(super) fn touch(&mut self, group: Guid) {

@@ -7,8 +7,7 @@
 //! 1. The detection time: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose between them.
 //! 2. How long a group may run on an isolated node (`isolation.rs`). An isolated node hears nothing until it is back.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 
 use super::config::ClusterConfig;
@@ -24,7 +23,7 @@ pub struct Former {
     /// The detection time.
     pub detection: Option<(Millis, Time)>,
     /// What groups could do on an isolated node.
-    pub resilience: BTreeMap<Guid, (Millis, Time)>,
+    pub resilience: VecMap<Guid, (Millis, Time)>,
 }
 
 impl ClusterState {

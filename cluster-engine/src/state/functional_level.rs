@@ -11,9 +11,9 @@
 //! 3. When all nodes run the newer program, an administrator raises the level of the cluster. There is no way back.
 //! 4. A program that does not reach the level of a cluster is not taken in, and does not start on a store of that cluster.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Answer, Command};
@@ -87,9 +87,9 @@ pub struct Programs {
     /// The level of the cluster.
     pub level: FunctionalLevel,
     /// How far the programs of the nodes reach; a node that is not here has never said more than the first level.
-    pub reach: BTreeMap<NodeId, FunctionalLevel>,
+    pub reach: VecMap<NodeId, FunctionalLevel>,
     /// The version of the program that each node started last.
-    pub versions: BTreeMap<NodeId, String>,
+    pub versions: VecMap<NodeId, String>,
 }
 
 impl Programs {

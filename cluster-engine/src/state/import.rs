@@ -26,9 +26,7 @@ mod offer;
 mod report;
 mod rules;
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Hive, Key};
+use clusreg::{Batch, Hive, Key, VecSet};
 
 use self::offer::Offer;
 pub use self::report::{Fate, ImportRow, Imported};
@@ -71,7 +69,7 @@ struct Import<'a> {
     offer: Offer,
     exact: bool,
     /// Groups and resources that are made by it.
-    new: BTreeSet<Guid>,
+    new: VecSet<Guid>,
     imported: Imported,
 }
 
@@ -79,7 +77,7 @@ impl Import<'_> {
     fn run(state: &mut ClusterState, effects: &mut Effects, text: &Batch, exact: bool) -> Result<Imported, Refusal> {
         let offer = Offer::read(text, state.config.id)?;
         let text = offer.text.clone();
-        let mut import = Import { state, effects, offer, exact, new: BTreeSet::new(), imported: Imported::default() };
+        let mut import = Import { state, effects, offer, exact, new: VecSet::new(), imported: Imported::default() };
         import.delete_keys()?;
         import.make_types(&text);
         import.make_groups(&text)?;

@@ -4,7 +4,7 @@
 //! other elsewhere are ever lost: a node that is silent everywhere is down, and a cluster with one network loses no link. Of two
 //! nodes alone nobody can say whose interface it is that fails.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use super::command::Answer;
 use super::effects::Effects;
@@ -93,7 +93,7 @@ impl ClusterState {
     #[must_use]
     pub fn network_state(&self, network: &Network) -> NetworkState {
         let users = self.users(network);
-        let pairs = || users.iter().flat_map(|a| users.range(..a).map(move |b| (*a, *b)));
+        let pairs = || users.iter().flat_map(|a| users.iter().take_while(move |b| *b < a).map(move |b| (*a, *b)));
         let hear = |(a, b): (NodeId, NodeId)| !self.is_lost(network, a, b);
         match () {
             () if users.is_empty() => NetworkState::Unavailable,
@@ -106,7 +106,7 @@ impl ClusterState {
     }
 
     /// The nodes that can use a network now.
-    fn users(&self, network: &Network) -> BTreeSet<NodeId> {
+    fn users(&self, network: &Network) -> VecSet<NodeId> {
         let is_up = |id: &&NodeId| self.nodes.get(id).is_some_and(|node| node.state == NodeState::Up);
         network.interfaces.keys().filter(|_| network.role != 0).filter(is_up).copied().collect()
     }
@@ -115,7 +115,7 @@ impl ClusterState {
         self.later.lost_links.contains(&(a.min(b), a.max(b), network.id))
     }
 
-    fn has_failed(&self, network: &Network, users: &BTreeSet<NodeId>, node: NodeId) -> bool {
+    fn has_failed(&self, network: &Network, users: &VecSet<NodeId>, node: NodeId) -> bool {
         let others = || users.iter().copied().filter(|other| *other != node);
         let hear = |a: NodeId, b: NodeId| a != b && !self.is_lost(network, a, b);
         !self.later.lost_links.is_empty()
@@ -124,7 +124,7 @@ impl ClusterState {
     }
 
     /// The nodes hear each other everywhere but on these links.
-    pub(super) fn links_changed(&mut self, lost: &BTreeSet<LostLink>, effects: &mut Effects) -> Answer {
+    pub(super) fn links_changed(&mut self, lost: &VecSet<LostLink>, effects: &mut Effects) -> Answer {
         let before = self.states();
         self.later.lost_links.clone_from(lost);
         let networks = self.config.networks.clone();

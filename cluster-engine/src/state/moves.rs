@@ -4,9 +4,7 @@
 //! it is active any more, one update changes the owner; the resources come online there as their persistent states say.
 //! There is no fourth step: what happens to the resources on the new owner is ordinary policy.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecSet};
 
 use super::command::Answer;
 use super::effects::Effects;
@@ -256,7 +254,7 @@ impl ClusterState {
     /// A node came up: groups that wait on a node that is gone find it.
     pub(super) fn place_orphans(&mut self, effects: &mut Effects) {
         let is_gone = |n: &NodeId| self.nodes.get(n).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-        let gone: BTreeSet<NodeId> = self.groups.values().map(|g| g.owner).filter(is_gone).collect();
+        let gone: VecSet<NodeId> = self.groups.values().map(|g| g.owner).filter(is_gone).collect();
         for node in gone {
             self.take_over_from(node, effects);
         }

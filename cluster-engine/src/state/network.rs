@@ -6,9 +6,7 @@
 //! order, which follows from the priorities, then from `Metric`. The ids follow from the cluster's, so that every replica makes
 //! the same ones. Who is heard on which network: `links`.
 
-use std::collections::BTreeMap;
-
-use clusreg::{Batch, Hive, Value};
+use clusreg::{Batch, Hive, Value, VecMap};
 
 use super::command::Answer;
 use super::effects::Effects;
@@ -39,7 +37,7 @@ pub struct Network {
     /// Its subnet: address and mask; `None` while no node has said.
     pub subnet: Option<Subnet>,
     /// The interfaces on it, by the nodes.
-    pub interfaces: BTreeMap<NodeId, Interface>,
+    pub interfaces: VecMap<NodeId, Interface>,
 }
 
 /// The interface of a node on a network.
@@ -120,7 +118,7 @@ fn dotted(address: u32) -> String {
 /// The networks in the order in which they are used.
 pub(super) fn read(hive: &Hive) -> Vec<Network> {
     let folder = |name| hive.key(name).into_iter().flat_map(|key: clusreg::Key<'_>| key.subkeys().collect::<Vec<_>>());
-    let mut interfaces: BTreeMap<Guid, BTreeMap<NodeId, Interface>> = BTreeMap::new();
+    let mut interfaces: VecMap<Guid, VecMap<NodeId, Interface>> = VecMap::new();
     for key in folder("NetworkInterfaces") {
         let text = |name: &str| key.value(name).and_then(Value::as_sz);
         let node = text("Node").and_then(|id| id.parse().ok()).map(NodeId);

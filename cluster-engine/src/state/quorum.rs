@@ -7,9 +7,7 @@
 //! the two can never differ. The leader changes it, one vote at a time, towards what the rules of
 //! [`quorum`](crate::quorum) want.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecMap, VecSet};
 use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
@@ -134,7 +132,7 @@ impl ClusterState {
 
     /// Nodes that are up and stay.
     #[must_use]
-    pub fn up_nodes(&self) -> BTreeSet<NodeId> {
+    pub fn up_nodes(&self) -> VecSet<NodeId> {
         self.nodes.values().filter(|n| n.state == NodeState::Up && !n.leaving).map(|n| n.id).collect()
     }
 
@@ -244,7 +242,7 @@ impl ClusterState {
             None => Model::NodeAndDiskMajority,
         };
         let name = self.check_quorum_resource(id)?;
-        let weights: BTreeMap<NodeId, bool> = self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
+        let weights: VecMap<NodeId, bool> = self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
         if let Err(fault) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
             return Err(Refusal::new(code::ERROR_CLUSTER_INVALID_NODE_WEIGHT, fault.to_string()));
         }

@@ -3,9 +3,7 @@
 //! All of it stands in the registry: `Groups` in the key of a set or a rule lists its groups, `ProviderGroups` in that of a group
 //! or a set what it depends on. `group_order` reads it when groups start.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Batch, Value};
+use clusreg::{Batch, Value, VecSet};
 
 use super::command::{Answer, Providers};
 use super::configure::check_name;
@@ -196,7 +194,7 @@ impl ClusterState {
             let text = format!("'{name}' cannot depend on itself.");
             return Err(Refusal::new(code::ERROR_INVALID_PARAMETER, text));
         }
-        let (mut seen, mut open) = (BTreeSet::new(), providers.to_vec());
+        let (mut seen, mut open) = (VecSet::new(), providers.to_vec());
         while let Some(id) = open.pop() {
             if id == dependent.id() {
                 let text =

@@ -10,9 +10,7 @@
 //!    that of the cluster.
 //! 3. Where nodes alone vote and are even in number, one that is not at the cluster's preferred site gives up its vote.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use clusreg::Hive;
+use clusreg::{Hive, VecMap, VecSet};
 
 use super::objects::{ClusterState, Group};
 use super::property::{self, Kind};
@@ -40,7 +38,7 @@ pub(super) fn domain(hive: &Hive, node: &str) -> Vec<String> {
     text.split('/').map(str::trim).filter(|part| !part.is_empty()).take(LEVELS.len()).map(str::to_owned).collect()
 }
 
-fn sites(hive: &Hive) -> BTreeSet<String> {
+fn sites(hive: &Hive) -> VecSet<String> {
     let nodes = hive.key("Nodes").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
     let site = |key: clusreg::Key<'_>| domain(hive, &key.path()).first().map(|site| cluster_api::names::fold(site));
     nodes.filter_map(site).collect()
@@ -49,7 +47,7 @@ fn sites(hive: &Hive) -> BTreeSet<String> {
 /// Are there two nodes without a network in common? Of one without an interface nothing is known.
 fn has_subnets(hive: &Hive) -> bool {
     let interfaces = hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>());
-    let mut networks: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut networks: VecMap<String, VecSet<String>> = VecMap::new();
     for key in interfaces {
         let text = |name: &str| hive.sz(&key.path(), name);
         if let (Some(node), Some(network)) = (text("Node"), text("Network")) {

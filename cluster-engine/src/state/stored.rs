@@ -8,8 +8,7 @@
 //! 2. Run-time state stands at the end, in [`Later`], each field as [`appended`]. The newest field is the last one; a state that
 //!    ends before it has the default.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::capacity::Capacity;
@@ -30,13 +29,13 @@ pub struct Later {
     pub cold: ColdStart,
     /// When groups began to start, for those that wait for them.
     #[serde(with = "appended")]
-    pub began: BTreeMap<Guid, Time>,
+    pub began: VecMap<Guid, Time>,
     /// Nodes that stop: what still runs there at this time is terminated (ShutdownTimeoutInMinutes).
     #[serde(with = "appended")]
-    pub leaving_until: BTreeMap<NodeId, Time>,
+    pub leaving_until: VecMap<NodeId, Time>,
     /// Nodes that are evicted as soon as nothing of them runs.
     #[serde(with = "appended")]
-    pub evicting: BTreeSet<NodeId>,
+    pub evicting: VecSet<NodeId>,
     /// When a node was evicted last.
     #[serde(with = "appended")]
     pub evicted_at: Option<Time>,
@@ -45,10 +44,10 @@ pub struct Later {
     pub capacity: Capacity,
     /// Nodes that have fallen silent and may go on running something, and since when nothing else of them can.
     #[serde(with = "appended")]
-    pub isolated: BTreeMap<NodeId, Time>,
+    pub isolated: VecMap<NodeId, Time>,
     /// Resources that run although the application inside has failed.
     #[serde(with = "appended")]
-    pub failed_inside: BTreeSet<Guid>,
+    pub failed_inside: VecSet<Guid>,
     /// Previous values of timeouts that were recently shortened.
     #[serde(with = "appended")]
     pub former: Former,
@@ -57,7 +56,7 @@ pub struct Later {
     pub recent: Recent,
     /// Nodes that do not hear each other on some network.
     #[serde(with = "appended")]
-    pub lost_links: BTreeSet<LostLink>,
+    pub lost_links: VecSet<LostLink>,
     /// The functional level, and which programs the nodes run.
     #[serde(with = "appended")]
     pub programs: Programs,

@@ -4,10 +4,9 @@
 //! still told. The two states of an update share all that the command left alone, and only the rest is looked at. A node that is
 //! filled from a snapshot has one update for everything that it missed.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use clusreg::Difference;
+use clusreg::{Difference, VecMap};
 
 use super::group_state::GroupState;
 use super::object::{Object, folder};
@@ -112,8 +111,8 @@ impl Update {
     /// The states of resources, each followed by the state that it gives their group.
     fn states(&self, deltas: &mut Deltas) {
         let (before, after) = (&*self.before, &*self.after);
-        let mut resources: BTreeMap<Guid, ResourceState> = BTreeMap::new();
-        let mut groups: BTreeMap<Guid, GroupState> = BTreeMap::new();
+        let mut resources: VecMap<Guid, ResourceState> = VecMap::new();
+        let mut groups: VecMap<Guid, GroupState> = VecMap::new();
         let mut enter_group = |id: Guid, state: GroupState, deltas: &mut Deltas| {
             if groups.insert(id, state).unwrap_or_else(|| before.group_state(id)) != state {
                 deltas.push((Object::Group(id), Delta::GroupState(state)));

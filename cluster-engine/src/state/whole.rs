@@ -12,8 +12,7 @@
 //!
 //! A service that is started while the others stop ends the order: they leave as single nodes do, and it takes over.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 
 use super::command::Answer;
@@ -28,7 +27,7 @@ pub struct Whole {
     /// The cluster is being stopped.
     pub stopping: bool,
     /// Nodes that stopped with the cluster and have not started since: their groups wait for them.
-    pub awaited: BTreeSet<NodeId>,
+    pub awaited: VecSet<NodeId>,
     /// Until then. `None` while no node has started.
     pub until: Option<Time>,
 }
@@ -112,7 +111,7 @@ impl ClusterState {
 
     /// Nodes whose votes stand: those that are up, and those that stopped with the cluster and may be on their way back.
     #[must_use]
-    pub(crate) fn present_nodes(&self) -> BTreeSet<NodeId> {
+    pub(crate) fn present_nodes(&self) -> VecSet<NodeId> {
         let is_coming = |id: &&NodeId| self.nodes.get(id).is_some_and(|n| n.state == NodeState::Down && !n.fenced);
         let mut present = self.up_nodes();
         present.extend(self.whole.awaited.iter().filter(is_coming));

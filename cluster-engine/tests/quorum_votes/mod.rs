@@ -1,12 +1,11 @@
 //! Votes in a short form for tests: node ids and `W`, such as `2 3 W`.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{Model, Voter, Votes};
 
 /// Node ids out of a text such as `1 2`.
-pub(crate) fn ids(text: &str) -> BTreeSet<NodeId> {
+pub(crate) fn ids(text: &str) -> VecSet<NodeId> {
     text.split_whitespace().map(|id| NodeId(id.parse().expect("a number"))).collect()
 }
 
@@ -28,7 +27,7 @@ pub(crate) fn configured(
     lower: Option<u32>,
 ) -> Votes {
     let weightless = ids(weightless);
-    let weights: BTreeMap<NodeId, bool> = (1..=nodes).map(NodeId).map(|id| (id, !weightless.contains(&id))).collect();
+    let weights: VecMap<NodeId, bool> = (1..=nodes).map(NodeId).map(|id| (id, !weightless.contains(&id))).collect();
     Votes::new(model, &weights, dynamic_quorum, lower.map(NodeId)).expect("possible votes")
 }
 
@@ -36,7 +35,7 @@ pub(crate) fn configured(
 #[allow(dead_code, reason = "each test file uses a part of this one")]
 pub(crate) fn votes(model: Model, nodes: u32, in_force: &str) -> Votes {
     let mut votes = configured(model, nodes, "", true, None);
-    let words: BTreeSet<&str> = in_force.split_whitespace().collect();
+    let words: VecSet<&str> = in_force.split_whitespace().collect();
     for (id, node) in &mut votes.nodes {
         node.dynamic = words.contains(id.to_string().as_str());
     }

@@ -1,8 +1,8 @@
 //! What must never happen, noticed the moment it does.
 
-use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
+use clusreg::VecMap;
 use cluster_engine::replica::{MessageKind, Out, Payload, RaftMessage, SnapshotImage, VoterId};
 
 /// FNV-1a: the same on every machine and in every process.
@@ -23,9 +23,9 @@ impl Hasher for Fnv {
 #[derive(Default)]
 pub struct Ledger {
     /// The one true history, by index.
-    entries: BTreeMap<u64, (u64, Payload)>,
+    entries: VecMap<u64, (u64, Payload)>,
     /// Who led each term, in which of its lives.
-    leaders: BTreeMap<u64, (VoterId, u32)>,
+    leaders: VecMap<u64, (VoterId, u32)>,
     /// The first promise that was broken.
     pub fault: Option<String>,
     /// Hashes everything that every host said.
@@ -43,7 +43,7 @@ impl Ledger {
 
     /// The highest index that any host has applied: what a client may have been told.
     pub fn committed(&self) -> u64 {
-        self.entries.last_key_value().map_or(1, |(index, _)| *index)
+        self.entries.iter().next_back().map_or(1, |(index, _)| *index)
     }
 
     /// The operations up to an index, in order.

@@ -5,8 +5,9 @@
 pub mod ledger;
 pub mod weather;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use clusreg::{VecMap, VecSet};
 use cluster_engine::replica::{Out, Payload, RaftMessage, Replica, ReplicaConfig, Stored, VoterId, Voters, Write};
 
 use ledger::Ledger;
@@ -54,7 +55,7 @@ pub struct Host {
     pub state: Vec<u64>,
     pub applied: u64,
     /// Reads without an answer: context and the highest index committed anywhere when it was asked.
-    pub reads: BTreeMap<u64, u64>,
+    pub reads: VecMap<u64, u64>,
     pub answered: Vec<u64>,
     pub lost: Vec<u64>,
 }
@@ -62,11 +63,11 @@ pub struct Host {
 pub struct Net {
     pub now: u64,
     pub dice: Dice,
-    pub hosts: BTreeMap<VoterId, Host>,
-    wire: BTreeMap<(u64, u64), RaftMessage>,
+    pub hosts: VecMap<VoterId, Host>,
+    wire: std::collections::BTreeMap<(u64, u64), RaftMessage>,
     sent: u64,
     /// Directed links that lose everything.
-    pub cuts: BTreeSet<(VoterId, VoterId)>,
+    pub cuts: VecSet<(VoterId, VoterId)>,
     pub loss_permille: u64,
     pub double_permille: u64,
     /// A message takes up to this many ticks; 0 is within the same tick.
@@ -74,7 +75,7 @@ pub struct Net {
     pub ledger: Ledger,
     next_op: u64,
     /// How many batches each host was told to write.
-    pub written: BTreeMap<VoterId, u64>,
+    pub written: VecMap<VoterId, u64>,
     /// Answers true for messages to be lost; for directed tests.
     pub eats: fn(&RaftMessage) -> bool,
 }
@@ -85,16 +86,16 @@ impl Net {
         let mut net = Net {
             now: 0,
             dice: Dice::new(seed),
-            hosts: BTreeMap::new(),
-            wire: BTreeMap::new(),
+            hosts: VecMap::new(),
+            wire: std::collections::BTreeMap::new(),
             sent: 0,
-            cuts: BTreeSet::new(),
+            cuts: VecSet::new(),
             loss_permille: 0,
             double_permille: 0,
             delay_ticks: 0,
             ledger: Ledger::default(),
             next_op: 1,
-            written: BTreeMap::new(),
+            written: VecMap::new(),
             eats: |_| false,
         };
         for id in voters.members() {
@@ -115,7 +116,7 @@ impl Net {
             disk_stuck: false,
             state: Vec::new(),
             applied: 0,
-            reads: BTreeMap::new(),
+            reads: VecMap::new(),
             answered: Vec::new(),
             lost: Vec::new(),
         };

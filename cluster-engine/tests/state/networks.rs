@@ -70,7 +70,7 @@ fn states_follow_from_who_hears_whom() {
         let mut cluster = cluster();
         let second = cluster.state.config.networks[1].id;
         let links = lost.iter().map(|(a, b)| (NodeId(*a), NodeId(*b), second));
-        cluster.must(Command::LinksChanged { lost: links.collect::<std::collections::BTreeSet<LostLink>>() });
+        cluster.must(Command::LinksChanged { lost: links.collect::<clusreg::VecSet<LostLink>>() });
         let state = &cluster.state;
         let [first, second] = [0, 1].map(|place| &state.config.networks[place]);
         assert_eq!(state.network_state(first).word(), "Up", "nothing is lost there");

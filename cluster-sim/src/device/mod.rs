@@ -6,8 +6,7 @@
 
 pub mod reservation;
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::{Stored, VoterId};
 use cluster_engine::{Lineage, NodeId};
@@ -51,7 +50,7 @@ pub struct Device {
     pub epoch: Option<Epoch>,
     /// The witness's stores by epoch, complete ones only: a copy that is being made does not count. By lineage too,
     /// because two that were forced at the same time give the same id to different voters.
-    pub stores: BTreeMap<(Lineage, VoterId), BTreeMap<u64, Stored>>,
+    pub stores: VecMap<(Lineage, VoterId), VecMap<u64, Stored>>,
     /// How the reservation is defended and challenged.
     pub terms: Terms,
     /// Every access takes so long at most, ms; 0 is a good device.
@@ -72,7 +71,7 @@ impl Device {
             kind,
             record: Record::default(),
             epoch: None,
-            stores: BTreeMap::new(),
+            stores: VecMap::new(),
             terms,
             slow: 0,
             is_broken: false,

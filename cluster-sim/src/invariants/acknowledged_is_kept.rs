@@ -1,8 +1,7 @@
 //! `acknowledged_is_kept`: what a client was told is done, is done for ever, and whoever asks afterwards for what is true
 //! now sees it, at whichever node. Forced quorum is the one exception: it may lose what others acknowledged.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::Lineage;
 use cluster_engine::state::ClusterState;
 
@@ -31,10 +30,10 @@ pub(super) fn has(state: &ClusterState, name: &str) -> bool {
 /// Remembers what was acknowledged.
 #[derive(Debug, Default)]
 pub struct Acknowledged {
-    pending: BTreeMap<u64, String>,
+    pending: VecMap<u64, String>,
     /// In order, so that a reader can say how many there were when it began.
     order: Vec<String>,
-    reads: BTreeMap<u64, usize>,
+    reads: VecMap<u64, usize>,
     read: usize,
     lineage: Lineage,
     forced: u64,

@@ -5,8 +5,9 @@
 //! services, disks that are too slow for three writes within a lease, a second death. Nor is it where a quorum device has a
 //! vote: it takes longer to win than a lease lasts. So the promise is looked at in storms where nothing but that happens.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
+use clusreg::VecSet;
 use cluster_engine::{Millis, NodeId, Time};
 
 use super::{Broken, Look};
@@ -84,7 +85,7 @@ impl MajorityKeeps {
 
     /// Do the nodes that are awake have a majority of the votes, as each of them knows these?
     fn is_majority(&self, world: &World) -> bool {
-        let voters: BTreeSet<_> =
+        let voters: VecSet<_> =
             self.awake.iter().filter_map(|(id, _)| world.machines.get(id)).map(|m| m.voter).collect();
         self.awake.iter().filter_map(|(id, _)| world.state_of(*id)).all(|state| {
             let votes = &state.quorum.voters.voters;

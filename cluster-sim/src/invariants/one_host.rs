@@ -1,7 +1,6 @@
 //! `one_host`: no resource runs on two machines, and no two resources of a group run on different machines.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::{Guid, Millis, NodeId, Time};
 
 use super::{Broken, Look};
@@ -24,7 +23,7 @@ impl OneHost {
         if self.looked == world.runs_changed {
             return Ok(());
         }
-        let mut hosts: BTreeMap<Guid, NodeId> = BTreeMap::new();
+        let mut hosts: VecMap<Guid, NodeId> = VecMap::new();
         let groups = world.newest_state();
         let called =
             groups.filter(|state| state.resources.len() > FEW && world.now < self.next_whole_look).map(|state| {
@@ -36,7 +35,7 @@ impl OneHost {
             (self.looked, self.next_whole_look) = (world.runs_changed, world.now + EVERY);
         }
         for machine in world.machines.values() {
-            let some = called.iter().flatten().filter_map(|id| machine.instances.get_key_value(*id));
+            let some = called.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
             let all = machine.instances.iter().take_while(|_| called.is_none());
             for id in some.chain(all).filter(|(_, i)| i.runs).map(|(id, _)| *id) {
                 // Resources of one group share a host; a resource that was deleted meanwhile stands for itself.

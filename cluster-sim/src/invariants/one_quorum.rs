@@ -1,8 +1,7 @@
 //! `one_quorum`: never two quorate sides, unless quorum was forced. Within one line of descent no place of the log is
 //! committed with two different entries, and no two nodes lead in the same term.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::Lineage;
 use cluster_engine::replica::VoterId;
 
@@ -15,8 +14,8 @@ type Entry = Option<(u64, Option<u64>)>;
 /// Remembers every committed entry and every leader.
 #[derive(Debug, Default)]
 pub struct OneQuorum {
-    committed: BTreeMap<Lineage, Vec<Entry>>,
-    leaders: BTreeMap<(Lineage, u64), VoterId>,
+    committed: VecMap<Lineage, Vec<Entry>>,
+    leaders: VecMap<(Lineage, u64), VoterId>,
 }
 
 impl OneQuorum {

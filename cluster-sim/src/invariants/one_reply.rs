@@ -1,7 +1,6 @@
 //! `one_reply`: a client gets exactly one reply to each request, as long as the node that it asked lives.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_engine::{CLIENT_TIMEOUT, Millis, NodeId, Time};
 
 use super::{Broken, Look};
@@ -14,8 +13,8 @@ const SLACK: Millis = Millis(3_000);
 /// Remembers who waits for what.
 #[derive(Debug, Default)]
 pub struct OneReply {
-    waiting: BTreeMap<u64, (NodeId, u64, Time)>,
-    answered: BTreeSet<u64>,
+    waiting: VecMap<u64, (NodeId, u64, Time)>,
+    answered: VecSet<u64>,
     next_look: Time,
 }
 

@@ -2,9 +2,7 @@
 //! the term, the commit index and the confirmed promises of a store never go back within one life of the store; nor do the
 //! generation of a resource and the ownership epoch of a device that was not wiped.
 
-use std::collections::BTreeMap;
-
-use clusreg::SharedMap;
+use clusreg::{SharedMap, VecMap};
 use cluster_engine::replica::VoterId;
 use cluster_engine::state::Resource;
 use cluster_engine::state::limits::CLOCKS_DIFFER;
@@ -16,10 +14,10 @@ use crate::machine::Machine;
 /// Remembers how far everything was.
 #[derive(Debug, Default)]
 pub struct OnlyForward {
-    nodes: BTreeMap<NodeId, Life>,
+    nodes: VecMap<NodeId, Life>,
     /// By voter, line of descent, and how many times a backup took the place of the store.
-    stores: BTreeMap<(VoterId, Lineage, u64), [u64; 3]>,
-    epochs: BTreeMap<Guid, (u64, u64)>,
+    stores: VecMap<(VoterId, Lineage, u64), [u64; 3]>,
+    epochs: VecMap<Guid, (u64, u64)>,
 }
 
 /// One life of a service.

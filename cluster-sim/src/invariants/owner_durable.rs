@@ -1,8 +1,7 @@
 //! `owner_durable`: ownership that a node acted on survives. Nodes act for a group in the order of the log: when another
 //! node acts for it, it does so by a later entry than the one before, whatever crashed meanwhile.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::{Guid, Lineage, NodeId};
 
 use super::{Broken, Look};
@@ -11,7 +10,7 @@ use crate::world::facts::Fact;
 /// Remembers who acted last for each group, and by which entry.
 #[derive(Debug, Default)]
 pub struct OwnerDurable {
-    acted: BTreeMap<(Lineage, Guid), (u64, NodeId)>,
+    acted: VecMap<(Lineage, Guid), (u64, NodeId)>,
 }
 
 impl OwnerDurable {

@@ -1,8 +1,7 @@
 //! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout together, as long as its node
 //! is awake and has quorum. Resources that somebody else hosts may go on for ever, as long as they report progress.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::state::NodeState;
 use cluster_engine::{Guid, Millis, NodeId, Time};
 
@@ -17,7 +16,7 @@ const SLACK: Millis = Millis(8_000);
 /// Remembers which call is pending since when.
 #[derive(Debug, Default)]
 pub struct PendingBounded {
-    since: BTreeMap<(NodeId, Guid), (u64, Time)>,
+    since: VecMap<(NodeId, Guid), (u64, Time)>,
     next_look: Time,
 }
 

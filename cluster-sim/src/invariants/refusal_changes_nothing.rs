@@ -1,8 +1,7 @@
 //! `refusal_changes_nothing`: a write that was refused is never there, on any node, however late. Whoever is refused may ask
 //! again without a look.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use clusreg::{VecMap, VecSet};
 use cluster_engine::NotDone;
 
 use super::acknowledged_is_kept::has;
@@ -12,8 +11,8 @@ use crate::world::{Seen, World};
 /// Remembers what was refused.
 #[derive(Debug, Default)]
 pub struct RefusalChangesNothing {
-    pending: BTreeMap<u64, String>,
-    refused: BTreeSet<String>,
+    pending: VecMap<u64, String>,
+    refused: VecSet<String>,
 }
 
 impl RefusalChangesNothing {

@@ -1,9 +1,9 @@
 //! `same_state`: all nodes of a line of descent tell the same replicated notices at the same place of the log, and when
 //! everything has settled they have the same state.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use clusreg::VecMap;
 use cluster_engine::{Lineage, LogPlace, Notice};
 
 use super::{Broken, Look};
@@ -12,7 +12,7 @@ use crate::world::{Seen, World};
 /// Remembers what was reported at each place of the log.
 #[derive(Debug, Default)]
 pub struct SameState {
-    told: BTreeMap<(Lineage, LogPlace), Arc<Notice>>,
+    told: VecMap<(Lineage, LogPlace), Arc<Notice>>,
 }
 
 impl SameState {

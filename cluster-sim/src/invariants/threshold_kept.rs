@@ -2,9 +2,9 @@
 //! FailoverPeriod a group fails over no more often than FailoverThreshold says. Counted in the world's time, from what the
 //! cluster tells, until the past of a resource is forgotten because somebody acted or it is in a new place.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
-use clusreg::SharedMap;
+use clusreg::{SharedMap, VecMap};
 use cluster_engine::state::{ClusterState, Resource};
 use cluster_engine::{Engine, Guid, Lineage, LogPlace, Millis, Subject, Time};
 
@@ -21,11 +21,11 @@ const SOON: u64 = 4;
 /// them, while the old lineage continues elsewhere.
 #[derive(Debug, Default)]
 pub struct ThresholdKept {
-    restarts: BTreeMap<(Lineage, String), VecDeque<Time>>,
-    failovers: BTreeMap<(Lineage, String), VecDeque<Time>>,
-    told: BTreeMap<Lineage, LogPlace>,
+    restarts: VecMap<(Lineage, String), VecDeque<Time>>,
+    failovers: VecMap<(Lineage, String), VecDeque<Time>>,
+    told: VecMap<Lineage, LogPlace>,
     /// What each machine had applied last, and the resources then.
-    known: BTreeMap<u32, (u64, SharedMap<Guid, Resource>)>,
+    known: VecMap<u32, (u64, SharedMap<Guid, Resource>)>,
 }
 
 impl ThresholdKept {

@@ -1,6 +1,6 @@
 //! Which wires and storage paths a script has cut: two lanes that say in which parts the nodes are.
 
-use std::collections::BTreeSet;
+use clusreg::VecSet;
 
 use super::fold::note;
 use super::timeline::{Lane, Look, Shade, Span};
@@ -10,10 +10,10 @@ use crate::scenario::script::Fault;
 #[derive(Clone, Debug)]
 pub(super) struct Cuts {
     names: Vec<String>,
-    wires: BTreeSet<(usize, usize)>,
-    storage: BTreeSet<usize>,
+    wires: VecSet<(usize, usize)>,
+    storage: VecSet<usize>,
     /// Wires of one network alone.
-    links: BTreeSet<(String, usize, usize)>,
+    links: VecSet<(String, usize, usize)>,
     network: Vec<Span>,
     networks: Vec<Span>,
     paths: Vec<Span>,
@@ -23,9 +23,9 @@ impl Cuts {
     pub(super) fn new(names: Vec<String>) -> Cuts {
         Cuts {
             names,
-            wires: BTreeSet::new(),
-            storage: BTreeSet::new(),
-            links: BTreeSet::new(),
+            wires: VecSet::new(),
+            storage: VecSet::new(),
+            links: VecSet::new(),
             network: Vec::new(),
             networks: Vec::new(),
             paths: Vec::new(),

@@ -5,7 +5,7 @@
 //! it is. Where quorum matters there are more: who has a vote, where the witness votes, which wires and storage paths are
 //! cut. Nothing here asks on which stage the story was played.
 
-use std::collections::BTreeMap;
+use clusreg::VecMap;
 
 use super::fold::Fold;
 use crate::scenario::entry::{Entry, Said};
@@ -32,7 +32,7 @@ pub struct Timeline {
     /// The log.
     pub entries: Vec<Entry>,
     /// The line of the script, from 1, on which an entry stands that is an act.
-    pub act_lines: BTreeMap<usize, usize>,
+    pub act_lines: VecMap<usize, usize>,
     /// The last thing that was reported, ms since the story began.
     pub end_ms: u64,
 }
@@ -108,7 +108,7 @@ pub fn read(text: &str, report: &Report) -> Option<Timeline> {
     let mut fold = begun(&script, report.opening.as_ref()?);
     let after = script.steps.iter().filter(|step| !is_before_begin(&script, step.line));
     let acts: Vec<(usize, Option<&Fault>)> = after.filter_map(told_act).collect();
-    let mut act_lines = BTreeMap::new();
+    let mut act_lines = VecMap::new();
     for (at, entry) in report.entries.iter().enumerate() {
         match &entry.said {
             Said::Act(_) => {

@@ -3,8 +3,7 @@
 //! An entry for each thing that is done, each answer worth knowing, and each notice of level information and above. What
 //! all nodes tell alike is kept once; what a node tells of itself bears its name. Times count from `begin`.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::{ArbitrationStep, Level, LogPlace, NotDone, Notice, Time};
 
 use super::entry::{Entry, Said, Told};
@@ -14,7 +13,7 @@ use super::entry::{Entry, Said, Told};
 pub struct Diary {
     began: Option<Time>,
     /// Replicated notices that some node has told already; a node that restarts tells them again.
-    told: BTreeSet<LogPlace>,
+    told: VecSet<LogPlace>,
     entries: Vec<Entry>,
     /// When anything was told last.
     last: Time,

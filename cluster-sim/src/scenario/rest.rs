@@ -1,7 +1,6 @@
 //! Is the simulated world at rest? If not, what is under way, in words.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::quorum::{self, Standing, WitnessAccess};
 use cluster_engine::state::{ClusterState, DrainStatus, NodeState, Resource, ResourceState};
 use cluster_engine::{Engine, NodeId};
@@ -45,7 +44,7 @@ pub(super) fn unrest(world: &World) -> Option<String> {
 /// Would all nodes that run together have enough votes? One that has more than the others knows which count.
 fn can_be_quorate(world: &World) -> bool {
     let awake = || world.machines.values().filter(|m| m.is_awake());
-    let reachable: BTreeSet<NodeId> = awake().map(|m| m.id).collect();
+    let reachable: VecSet<NodeId> = awake().map(|m| m.id).collect();
     let states = awake().filter_map(|m| world.state_of(m.id));
     let Some(votes) = states.max_by_key(|s| s.applied).map(ClusterState::votes) else { return false };
     let device = world.newest_state().and_then(|s| s.quorum_resource()).map(|r| r.id);

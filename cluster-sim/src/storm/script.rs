@@ -3,9 +3,9 @@
 //! What the language of scenarios cannot say (weather, clocks, a device that is full) stands in comments. The promise is
 //! certain to be broken only by the storm itself, whose line stands at the top: a scenario draws other delays.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use clusreg::VecMap;
 use cluster_engine::quorum::{LEGACY_SIZE, Model, Witness};
 use cluster_engine::state::{Command, Failback};
 use cluster_engine::{Guid, NodeId};
@@ -16,8 +16,8 @@ use super::{MOST_RESOURCES, Settings};
 
 /// Ids of a storm's cluster by name: `G1`, `G1R1`, `Witness`.
 #[must_use]
-pub fn names(settings: &Settings, first: Guid) -> BTreeMap<Guid, String> {
-    let mut names = BTreeMap::from([(first, "Witness".to_owned())]);
+pub fn names(settings: &Settings, first: Guid) -> VecMap<Guid, String> {
+    let mut names = VecMap::from([(first, "Witness".to_owned())]);
     let mut next = first.0 + 1;
     for g in 1..=settings.groups {
         names.insert(Guid(next), format!("G{g}"));
@@ -88,7 +88,7 @@ pub fn scenario(shrunk: &Shrunk) -> String {
 }
 
 /// An act in the language of scenarios; `None`: it has no words for it.
-fn line(act: &Act, names: &BTreeMap<Guid, String>) -> Option<String> {
+fn line(act: &Act, names: &VecMap<Guid, String>) -> Option<String> {
     let n = |node: &NodeId| format!("n{node}");
     let name = |id: &Guid| names.get(id).cloned();
     Some(match act {
@@ -155,12 +155,12 @@ fn line(act: &Act, names: &BTreeMap<Guid, String>) -> Option<String> {
 }
 
 /// What a client asks for; `None` for what no line can say, and for what a storm does not draw.
-fn request(node: &NodeId, command: &Command, names: &BTreeMap<Guid, String>) -> Option<String> {
+fn request(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) -> Option<String> {
     let text = of_group(command, names).or_else(|| of_resource(command, names)).or_else(|| of_cluster(command))?;
     Some(format!("{text} from n{node}"))
 }
 
-fn of_group(command: &Command, names: &BTreeMap<Guid, String>) -> Option<String> {
+fn of_group(command: &Command, names: &VecMap<Guid, String>) -> Option<String> {
     if let Command::MoveGroup { group, to } = command {
         let to = to.map_or(String::new(), |to| format!(" to n{to}"));
         return Some(format!("move {}{to}", names.get(group)?));
@@ -175,7 +175,7 @@ fn of_group(command: &Command, names: &BTreeMap<Guid, String>) -> Option<String>
     None
 }
 
-fn of_resource(command: &Command, names: &BTreeMap<Guid, String>) -> Option<String> {
+fn of_resource(command: &Command, names: &VecMap<Guid, String>) -> Option<String> {
     if let Command::OfflineResource { resource, force } = command {
         return Some(format!("offline {}{}", names.get(resource)?, if *force { " force" } else { "" }));
     }

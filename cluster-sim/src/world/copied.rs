@@ -1,8 +1,7 @@
 //! A world that begins with a copy of a cluster's state: every node that was a member starts with the same store.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use clusreg::VecMap;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::{HardState, SnapshotImage, Stored, Voters};
 use cluster_engine::state::{ClusterState, NodeState};
@@ -27,7 +26,7 @@ impl World {
         // The cluster goes on; it does not start.
         let mut going_on = state.clone();
         going_on.later.cold.last_start = u64::MAX;
-        let data = Bytes::from(going_on.to_bytes());
+        let data = world.siblings.write(going_on);
         let stored = |data: Bytes, voters: &Voters| Stored {
             hard: HardState { term: 1, vote: 0, commit: index },
             snapshot: SnapshotImage { index, term: 1, voters: voters.clone(), data },
@@ -39,9 +38,7 @@ impl World {
             let mut device = Device::new(witness.kind, terms);
             let data = if witness.kind == Witness::Disk { data.clone() } else { Bytes::new() };
             let epoch = witness.host.map_or(1, |host| host.epoch);
-            device
-                .stores
-                .insert((state.quorum.lineage, witness.voter), BTreeMap::from([(epoch, stored(data, voters))]));
+            device.stores.insert((state.quorum.lineage, witness.voter), VecMap::from([(epoch, stored(data, voters))]));
             for _ in 0..epoch {
                 // As far as the cluster has agreed on it; nobody of that life is left.
                 device.raise(NodeId(0), 0);

@@ -1,10 +1,10 @@
 //! docs/parity.md says how far the cluster goes in being the real one. It is made from the tables of the code, and this test holds that it
 //! is not stale: `UPDATE_EXPECT=1` writes it anew.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use clusreg::VecMap;
 use cluster_api::codes::events;
 use cluster_engine::state::kind_word;
 use cluster_engine::state::parity::{Support, TABLE};
@@ -78,7 +78,7 @@ fn types(text: &mut String) {
 
 /// Which events occur, and in which file.
 fn told(text: &mut String) {
-    let mut places: BTreeMap<u32, String> = BTreeMap::new();
+    let mut places: VecMap<u32, String> = VecMap::new();
     let libraries = ["clusres/src", "clusres/generic-service/src", "resmon/src"];
     for folder in ["cluster-engine/src", "cluster-svc/node/src", SERVICE].into_iter().chain(libraries) {
         look(&root().join(folder), folder, &mut places);
@@ -136,7 +136,7 @@ fn in_a_cell(text: &str) -> String {
 }
 
 /// Finds `with_event(ID` of the engine, and `(event ID` in the words of libraries.
-fn look(folder: &Path, name: &str, places: &mut BTreeMap<u32, String>) {
+fn look(folder: &Path, name: &str, places: &mut VecMap<u32, String>) {
     let mut entries: Vec<_> = std::fs::read_dir(folder).expect("a folder of the project").flatten().collect();
     entries.sort_by_key(std::fs::DirEntry::file_name);
     for entry in entries {

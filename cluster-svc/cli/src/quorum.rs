@@ -3,8 +3,7 @@
 //! What a failure would come to is played through the engine's own arithmetic, with the votes that the cluster tells. So it
 //! is what the cluster would do, and not a rule of thumb.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{Standing, Voter, Votes, WitnessAccess, needed, rebalance, standing};
 use reqwest::Method;
@@ -188,7 +187,7 @@ impl Outcome {
 #[derive(Clone)]
 struct Play {
     votes: Votes,
-    up: BTreeSet<NodeId>,
+    up: VecSet<NodeId>,
     witness_healthy: bool,
     /// Where the witness votes.
     host: Option<NodeId>,

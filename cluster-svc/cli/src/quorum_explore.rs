@@ -2,9 +2,9 @@
 //!
 //! The engine tries the cases ([`cluster_engine::quorum::explore`]); here they are only laid out.
 
-use std::collections::BTreeMap;
 use std::io::Write;
 
+use clusreg::VecMap;
 use cluster_engine::quorum::{AtOnce, OneByOne, Side, Split, Table, Voter, Votes, explain, explore, needed};
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ fn at_once(rows: &[AtOnce]) -> String {
 
 /// Splits of the same sizes and the same place of the witness in one row; the smaller side is the left one.
 fn splits(table: &Table) -> String {
-    let mut rows: BTreeMap<(usize, WitnessAt), [u32; 3]> = BTreeMap::new();
+    let mut rows: VecMap<(usize, WitnessAt), [u32; 3]> = VecMap::new();
     for split in &table.splits {
         let is_turned = split.left.len() > split.right.len();
         let turned = |side| if is_turned { other(side) } else { side };

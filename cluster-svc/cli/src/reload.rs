@@ -6,8 +6,7 @@
 //!    group is interrupted once. Where no other node can have a group, its resources are restarted.
 //! 3. What is left behind in the old version moves over as in step 1.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_doors::api::libraries::{LibraryView, VersionsView};
 use cluster_view::{GroupView, NodeView, ResourceView, TypeView};
 use reqwest::Method;
@@ -67,7 +66,7 @@ async fn load(session: &Session, kind: &str) -> Result<VersionsView, Trouble> {
 }
 
 fn nodes_of<'a>(all: impl Iterator<Item = &'a LibraryView>) -> String {
-    let nodes: BTreeSet<&str> = all.map(|one| one.node.as_str()).collect();
+    let nodes: VecSet<&str> = all.map(|one| one.node.as_str()).collect();
     nodes.into_iter().collect::<Vec<_>>().join(", ")
 }
 
@@ -76,9 +75,9 @@ async fn renew_node(session: &Session, kind: &str, node: &str) -> Result<String,
     let versions: VersionsView = session.read(&session.get(&["dll", "versions"]).await?)?;
     let is_old =
         |one: &&LibraryView| one.node == node && one.resource_type == kind && one.in_use && one.newest != Some(true);
-    let old: BTreeSet<&String> = versions.libraries.iter().filter(is_old).map(|one| &one.resource).collect();
+    let old: VecSet<&String> = versions.libraries.iter().filter(is_old).map(|one| &one.resource).collect();
     let resources: Vec<ResourceView> = session.read(&session.get(&["resources"]).await?)?;
-    let groups: BTreeSet<&String> =
+    let groups: VecSet<&String> =
         resources.iter().filter(|one| old.contains(&one.name)).map(|one| &one.owner_group).collect();
     let mut done = Vec::new();
     for group in groups {
@@ -103,7 +102,7 @@ async fn renew_node(session: &Session, kind: &str, node: &str) -> Result<String,
 }
 
 /// Offline, with all that depends on them, and everything of the group that ran online again.
-async fn restart(session: &Session, group: &[&ResourceView], old: &BTreeSet<&String>) -> Result<(), Trouble> {
+async fn restart(session: &Session, group: &[&ResourceView], old: &VecSet<&String>) -> Result<(), Trouble> {
     for one in group.iter().filter(|one| old.contains(&one.name)) {
         let ask = Ask::new(Method::POST, ["resources", &one.name, "offline"]);
         session.settled(ask, Some(WAIT_S)).await?;
@@ -139,13 +138,12 @@ pub(super) async fn hints(session: &Session, kind: Option<&str>) -> String {
 
 fn warnings(libraries: &[LibraryView], kind: Option<&str>) -> String {
     let used = || libraries.iter().filter(|one| one.in_use);
-    let kinds: BTreeSet<&str> = used().map(|one| one.resource_type.as_str()).collect();
+    let kinds: VecSet<&str> = used().map(|one| one.resource_type.as_str()).collect();
     let mut text = String::new();
     for name in kinds.into_iter().filter(|name| kind.is_none_or(|kind| cluster_api::names::same(kind, name))) {
         let of_kind = || used().filter(|one| one.resource_type == name);
-        let versions: BTreeSet<(&str, &str)> =
-            of_kind().map(|one| (one.written.as_str(), one.digest.as_str())).collect();
-        let digests: BTreeSet<&str> = versions.iter().map(|(_, digest)| *digest).collect();
+        let versions: VecSet<(&str, &str)> = of_kind().map(|one| (one.written.as_str(), one.digest.as_str())).collect();
+        let digests: VecSet<&str> = versions.iter().map(|(_, digest)| *digest).collect();
         let what = match () {
             () if digests.len() > 1 => "nodes run different versions of its library",
             () if of_kind().any(|one| one.newest == Some(false)) => {

@@ -1,10 +1,10 @@
 //! `cluster scenario` and `cluster sim`: what lines are read as, what they print, and their exit codes.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use clusreg::VecSet;
 use cluster_sim::report::scenarios;
 use cluster_sim::report::timeline::{self, Lane, Timeline};
 use cluster_sim::scenario::script::Condition;
@@ -252,7 +252,7 @@ fn check_end(name: &str, timeline: &Timeline, stage: &mut Simulated) -> usize {
 fn timelines_of_the_examples_end_as_the_world_does() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/scenarios");
     let files = fs::read_dir(folder).expect("the scenarios are part of the source").map(|f| f.expect("a file").path());
-    let (mut compared, mut words) = (0, BTreeSet::new());
+    let (mut compared, mut words) = (0, VecSet::new());
     for file in files.filter(|f| f.extension().is_some_and(|e| e == "scenario")) {
         let text = fs::read_to_string(&file).expect("a readable file");
         let name = file.display().to_string();

@@ -1,9 +1,9 @@
 //! `docs/ways-in.md` is true and complete: everything that can be ordered and asked has a row, and each way in has what the row says.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use clap::Parser;
+use clusreg::VecSet;
 
 use super::args::Cluster;
 use super::{legacy, verbs_of};
@@ -21,7 +21,7 @@ fn rows<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
 }
 
 /// The variants of an enum, in the order of its source.
-fn variants(file: &str, name: &str) -> BTreeSet<String> {
+fn variants(file: &str, name: &str) -> VecSet<String> {
     let source = text(file);
     let (_, rest) = source.split_once(&format!("pub enum {name} {{\n")).expect("the enum is there");
     let body = rest.lines().take_while(|line| *line != "}");
@@ -60,7 +60,7 @@ fn every_order_and_question_goes_through_every_way_in_or_says_why_not() {
         [("## Orders", "Order", "cluster-api/src/rpc/order.rs"), ("## Questions", "Ask", "cluster-api/src/rpc/mod.rs")]
     {
         let rows = rows(&page, heading);
-        let told: BTreeSet<String> = rows.iter().map(|row| row[0].to_owned()).collect();
+        let told: VecSet<String> = rows.iter().map(|row| row[0].to_owned()).collect();
         assert_eq!(told, variants(file, name), "docs/ways-in.md has one row for each {name}");
         for row in rows {
             let [what, rest, present, old, function, button] = row[..] else { panic!("a row of {heading}: {row:?}") };

@@ -2,12 +2,13 @@
 //!
 //! Shared between the front's requests, the watchers of the processes and the rounds. One lock, never held across a wait.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use clusreg::{VecMap, VecSet};
 use cluster_engine::{Change, Component, Level, Notice, Processes, Subject};
 use serde::Serialize;
 use tokio::sync::watch;
@@ -48,11 +49,11 @@ pub(super) struct Bench {
 #[derive(Default)]
 pub(super) struct BenchState {
     /// By name.
-    pub(super) members: BTreeMap<String, Member>,
+    pub(super) members: VecMap<String, Member>,
     /// Ways that are cut: from, to.
-    pub(super) cuts: BTreeSet<(String, String)>,
+    pub(super) cuts: VecSet<(String, String)>,
     /// Ways that are cut on one of several networks.
-    pub(super) network_cuts: BTreeSet<(u8, String, String)>,
+    pub(super) network_cuts: VecSet<(u8, String, String)>,
     events: VecDeque<(u64, Arc<NoticeView>)>,
     next_event: u64,
     /// The library that is looked at beside the cluster.

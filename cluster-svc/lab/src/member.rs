@@ -4,7 +4,6 @@
 //! their own. So "all processes of the node" is the service's group and those that the process files tell of. Each started service has a task that holds its standard input
 //! open (its end means to the service that the lab is gone) and waits for its end.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -12,6 +11,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clusreg::VecMap;
 use clusres::private;
 use cluster_engine::{Level, Processes};
 use futures_util::future::join_all;
@@ -51,7 +51,7 @@ pub(super) struct Member {
     /// The node knows which of its links are cut.
     pub(super) is_told_of_links: bool,
     /// Where the others listen, as the node was told.
-    pub(super) told_addresses: BTreeMap<u32, String>,
+    pub(super) told_addresses: VecMap<u32, String>,
     /// Why it did not start, last.
     pub(super) trouble: Option<Trouble>,
     /// How its service is started the next time; once.
@@ -110,7 +110,7 @@ impl Member {
             is_down_on_purpose: false,
             is_given_up: false,
             is_told_of_links: true,
-            told_addresses: BTreeMap::new(),
+            told_addresses: VecMap::new(),
             trouble: None,
             switches: StartSwitches::default(),
             health: Health::default(),

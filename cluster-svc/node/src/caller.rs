@@ -1,12 +1,12 @@
 //! The connection that this node opens to another one: found at one of the places where that may listen, filled from a
 //! bounded queue, and opened again with a growing pause when it ends.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use clusreg::VecMap;
 use cluster_engine::NodeId;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
@@ -56,7 +56,7 @@ impl Caller {
     pub(super) async fn run(mut self) {
         let mut pause = FIRST_PAUSE;
         let mut attempt = 0;
-        let mut told = BTreeMap::new();
+        let mut told = VecMap::new();
         loop {
             let address = self.addresses.borrow_and_update().of_attempt(attempt).0.to_owned();
             let opened = tokio::select! {

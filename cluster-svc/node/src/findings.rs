@@ -3,9 +3,9 @@
 //! Monitors tell, one message per mistake and doubling; here they are put together, so that one mistake is one line with a
 //! count, whichever monitor process saw it. Kept in memory, like the history; the cluster log has the first of each kind.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use clusreg::VecMap;
 use cluster_engine::{Guid, Time};
 
 /// How many different findings are kept; what comes later is dropped, and the first of each kind is in the log anyway.
@@ -62,14 +62,14 @@ pub struct Found {
 struct Kept {
     /// In the order in which they were first seen.
     all: Vec<Entry>,
-    index: BTreeMap<Mistake, usize>,
+    index: VecMap<Mistake, usize>,
 }
 
 #[derive(Debug)]
 struct Entry {
     found: Found,
     /// What each monitor process has counted.
-    counts: BTreeMap<u32, u64>,
+    counts: VecMap<u32, u64>,
 }
 
 /// The findings of a node.
@@ -89,7 +89,7 @@ impl Findings {
                 let place = kept.all.len();
                 kept.index.insert(mistake.clone(), place);
                 let found = Found { mistake, text: String::new(), mode: String::new(), count: 0, first: at, last: at };
-                kept.all.push(Entry { found, counts: BTreeMap::new() });
+                kept.all.push(Entry { found, counts: VecMap::new() });
                 place
             }
         };

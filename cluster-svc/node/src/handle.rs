@@ -5,11 +5,11 @@
 //! Whoever reads more than an object or two asks for the whole state ([`NodeHandle::state`]), which is handed out without a
 //! copy, and reads it elsewhere: heartbeats hang on the node's task.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use clusreg::VecMap;
 use cluster_engine::Engine;
 use cluster_engine::Notice;
 use cluster_engine::Time;
@@ -183,7 +183,7 @@ impl NodeHandle {
     ///
     /// # Errors
     /// [`Gone`] when the node has stopped.
-    pub async fn libraries(&self) -> Result<BTreeMap<Guid, LibraryVersion>, Gone> {
+    pub async fn libraries(&self) -> Result<VecMap<Guid, LibraryVersion>, Gone> {
         let (answer, answered) = oneshot::channel();
         self.parts.inbox.send(Input::Libraries(answer)).await.map_err(|_| Gone)?;
         answered.await.map_err(|_| Gone)
@@ -267,7 +267,7 @@ impl NodeHandle {
 
     /// What the nodes tell about their processes, this node included.
     #[must_use]
-    pub fn peers(&self) -> BTreeMap<NodeId, PeerFacts> {
+    pub fn peers(&self) -> VecMap<NodeId, PeerFacts> {
         self.parts.peers.facts()
     }
 

@@ -3,11 +3,11 @@
 //! It holds what must be known before the store can be opened: the node's id, the id of its store as a voter, which life
 //! of the service this is, how to prove membership, and where everybody was listening last.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use clusreg::VecMap;
 use clusres::private;
 use cluster_engine::replica::VoterId;
 use cluster_engine::{Guid, Lineage, NodeId};
@@ -74,7 +74,7 @@ pub struct Identity {
     /// Where its REST API listened last.
     pub api_address: String,
     /// Where the others were listening last.
-    pub peers: BTreeMap<NodeId, String>,
+    pub peers: VecMap<NodeId, String>,
 }
 
 /// Why the identity cannot be loaded or saved.

@@ -4,10 +4,10 @@
 //! again when it comes with an empty store (`--rebuild`): it keeps its node id and gets a new voter id, because its store
 //! has forgotten for whom it voted.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use clusreg::VecMap;
 use cluster_engine::state::{Answer, Command, FunctionalLevel};
 use cluster_engine::{NotDone, code};
 
@@ -74,7 +74,7 @@ pub enum JoinError {
 pub async fn join(sponsors: &[String], applicant: Applicant<'_>) -> Result<Membership, JoinError> {
     let Applicant { name, address, secrets, .. } = applicant;
     let tls = Tls::of_node(secrets, name, address, Clock::start(), VALIDITY);
-    let mut last: BTreeMap<&str, String> = BTreeMap::new();
+    let mut last: VecMap<&str, String> = VecMap::new();
     let rounds = async {
         let mut round = 0;
         loop {

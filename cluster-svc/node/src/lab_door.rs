@@ -1,7 +1,6 @@
 //! The lab's door into a node: cutting and healing its links, and its way to shared storage. It is behind the guard of the REST
 //! API like everything else; a node that is in no lab has no such door.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use axum::extract::State;
@@ -9,6 +8,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
+use clusreg::VecMap;
 use clusres::device::StoragePath;
 use cluster_engine::{NodeId, code};
 use serde::de::DeserializeOwned;
@@ -49,7 +49,7 @@ pub struct StorageCut {
 }
 
 /// Where other nodes listen, by id.
-pub type Addresses = BTreeMap<u32, String>;
+pub type Addresses = VecMap<u32, String>;
 
 #[derive(Clone)]
 struct Faults {

@@ -2,10 +2,9 @@
 //!
 //! Lives in the node's task; everything here returns at once.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use clusreg::Hive;
+use clusreg::{Hive, VecMap};
 use cluster_engine::Guid;
 use cluster_engine::call::{EntryPoint, MonitorKey};
 use cluster_engine::{NotDone, Refusal, code};
@@ -36,18 +35,18 @@ pub(super) struct Monitors {
     setting: MonitorSetting,
     life: Life,
     inbox: mpsc::Sender<Input>,
-    running: BTreeMap<Host, Running>,
+    running: VecMap<Host, Running>,
     /// Where each open resource is.
-    homes: BTreeMap<Guid, Host>,
+    homes: VecMap<Guid, Host>,
     /// In which version of its library each of them is open, unless its type is built in.
-    versions: BTreeMap<Guid, LibraryVersion>,
+    versions: VecMap<Guid, LibraryVersion>,
     /// Why a resource is not open although it should be: Win32 code and words.
-    refusals: BTreeMap<Guid, (u32, String)>,
+    refusals: VecMap<Guid, (u32, String)>,
     windows: Windows,
     services: Services,
     /// What Wine itself runs for this node.
     world: Option<World>,
-    controls: BTreeMap<RequestId, Control>,
+    controls: VecMap<RequestId, Control>,
     next_life: u64,
     next_request: u64,
     changes: u64,
@@ -113,14 +112,14 @@ impl Monitors {
             setting,
             life,
             inbox,
-            running: BTreeMap::new(),
-            homes: BTreeMap::new(),
-            versions: BTreeMap::new(),
-            refusals: BTreeMap::new(),
+            running: VecMap::new(),
+            homes: VecMap::new(),
+            versions: VecMap::new(),
+            refusals: VecMap::new(),
             windows,
             services,
             world: None,
-            controls: BTreeMap::new(),
+            controls: VecMap::new(),
             next_life: 1,
             next_request: 1,
             changes: 0,
@@ -206,7 +205,7 @@ impl Monitors {
     }
 
     /// Tells in which versions of their libraries resources are open.
-    pub(super) fn tell_versions(&self, asker: oneshot::Sender<BTreeMap<Guid, LibraryVersion>>) {
+    pub(super) fn tell_versions(&self, asker: oneshot::Sender<VecMap<Guid, LibraryVersion>>) {
         // It may have gone away.
         let _ = asker.send(self.versions.clone());
     }
@@ -380,7 +379,7 @@ impl Monitors {
         let (lost, kept) =
             std::mem::take(&mut self.controls).into_iter().partition(|(_, control)| control.monitor == key);
         self.controls = kept;
-        let lost: BTreeMap<RequestId, Control> = lost;
+        let lost: VecMap<RequestId, Control> = lost;
         for control in lost.into_values() {
             let told = if control.only_reads {
                 let text = "the Resource Monitor ended before it answered; see the cluster log, then ask again";
@@ -509,11 +508,11 @@ fn play_on(of: &mut TypeSpec, hive: &Hive) {
 }
 
 /// The process in which a resource is opened: the first one of its key and kind that has room, or where it is already.
-fn place(homes: &BTreeMap<Guid, Host>, resource: Guid, key: MonitorKey, kind: Kind, most: usize) -> Host {
+fn place(homes: &VecMap<Guid, Host>, resource: Guid, key: MonitorKey, kind: Kind, most: usize) -> Host {
     if let Some(home) = homes.get(&resource).filter(|home| home.key == key && home.kind == kind) {
         return *home;
     }
-    let mut inside: BTreeMap<u16, usize> = BTreeMap::new();
+    let mut inside: VecMap<u16, usize> = VecMap::new();
     for home in homes.values().filter(|home| home.key == key && home.kind == kind) {
         *inside.entry(home.part).or_default() += 1;
     }
@@ -543,7 +542,7 @@ mod tests {
 
     #[test]
     fn a_full_monitor_is_followed_by_another_one() {
-        let mut homes = BTreeMap::new();
+        let mut homes = VecMap::new();
         let mut open = |id: u128, key, kind| {
             let host = place(&homes, Guid(id), key, kind, 2);
             homes.insert(Guid(id), host);

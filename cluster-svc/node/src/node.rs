@@ -11,12 +11,13 @@ mod next_secret;
 mod quorum_device;
 mod timers;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clusreg::{VecMap, VecSet};
 use cluster_engine::Engine;
 use cluster_engine::call::{EntryPoint, Status};
 use cluster_engine::{Effect, Event};
@@ -131,12 +132,12 @@ pub(super) struct Node {
     visible: Option<Visible>,
     monitor_changes: u64,
     /// The addresses that the cluster has agreed upon, as far as they were acted on.
-    agreed: BTreeMap<NodeId, String>,
+    agreed: VecMap<NodeId, String>,
     phase: Phase,
     /// Resources whose Arbitrate is under way, or that defend their quorum device.
-    arbitrating: BTreeSet<Guid>,
+    arbitrating: VecSet<Guid>,
     /// Resources whose library was asked for its characteristics.
-    asked: BTreeSet<Guid>,
+    asked: VecSet<Guid>,
     /// Where to join again once everything has ended.
     rejoin: Option<Rejoin>,
     /// It was told that this node is no member any more.
@@ -160,10 +161,10 @@ impl Node {
             persisted: 0,
             visible: None,
             monitor_changes: 0,
-            agreed: BTreeMap::new(),
+            agreed: VecMap::new(),
             phase: Phase::Running,
-            arbitrating: BTreeSet::new(),
-            asked: BTreeSet::new(),
+            arbitrating: VecSet::new(),
+            asked: VecSet::new(),
             rejoin: None,
             told_expelled: false,
             broken: None,

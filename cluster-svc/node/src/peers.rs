@@ -5,11 +5,11 @@
 //! engines are made for lost messages and not for late ones. Each connection has a task and a bounded queue, and is opened
 //! again with a growing pause when it ends.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use clusreg::VecMap;
 use cluster_engine::state::ClusterState;
 use cluster_engine::{Guid, NodeId, PeerMessage};
 use tokio::sync::{mpsc, watch};
@@ -31,7 +31,7 @@ pub(super) const QUEUE_BYTES: usize = 16 << 20;
 /// What is known of the other nodes' services, shared with clients. No lock is held across a wait.
 #[derive(Default)]
 pub struct PeerTable {
-    entries: Mutex<BTreeMap<NodeId, Entry>>,
+    entries: Mutex<VecMap<NodeId, Entry>>,
     /// What a member said to this node, which is a member no more.
     expelled: Mutex<Option<String>>,
 }
@@ -41,7 +41,7 @@ struct Entry {
     facts: PeerFacts,
     link: Link,
     /// What is cut at single addresses of this node.
-    links: BTreeMap<IpAddr, Link>,
+    links: VecMap<IpAddr, Link>,
     /// The life that said hello last.
     incarnation: u64,
     /// So many connections of that life are open.
@@ -59,7 +59,7 @@ impl PeerTable {
     }
 
     /// What clients may see.
-    pub(super) fn facts(&self) -> BTreeMap<NodeId, PeerFacts> {
+    pub(super) fn facts(&self) -> VecMap<NodeId, PeerFacts> {
         let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         entries.iter().filter(|(_, entry)| entry.is_known).map(|(node, entry)| (*node, entry.facts.clone())).collect()
     }
@@ -146,7 +146,7 @@ impl PeerTable {
     }
 
     /// Where the other nodes answer, to be told to third ones.
-    pub(super) fn reached(&self) -> BTreeMap<NodeId, String> {
+    pub(super) fn reached(&self) -> VecMap<NodeId, String> {
         let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         entries.iter().filter_map(|(node, entry)| Some((*node, entry.reached.clone()?))).collect()
     }
@@ -183,11 +183,11 @@ pub struct PeerSetting {
 /// The outgoing connections, owned by the node's task.
 pub struct Peers {
     setting: PeerSetting,
-    links: BTreeMap<NodeId, Outgoing>,
+    links: VecMap<NodeId, Outgoing>,
     /// Those to the addresses that nodes have on other networks than that of the one by which they are known.
-    ways: BTreeMap<(NodeId, Guid), Outgoing>,
+    ways: VecMap<(NodeId, Guid), Outgoing>,
     /// This node's own addresses there.
-    own: BTreeMap<Guid, IpAddr>,
+    own: VecMap<Guid, IpAddr>,
     /// What this node told of itself last.
     told: Gossip,
     /// Whose turn it is to hear it again.
@@ -208,7 +208,7 @@ impl Peers {
     /// No connection yet; [`Peers::hear_address`] opens them.
     #[must_use]
     pub fn new(setting: PeerSetting) -> Peers {
-        let (links, ways, own) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let (links, ways, own) = (VecMap::new(), VecMap::new(), VecMap::new());
         Peers { setting, links, ways, own, told: Gossip::default(), turn: 0 }
     }
 
@@ -388,7 +388,7 @@ pub(super) mod tests {
             voter: VoterId(1),
             seed: 1,
             lineage: Lineage::default(),
-            peers: BTreeMap::new(),
+            peers: VecMap::new(),
             former_secrets: Vec::new(),
         };
         let identity = Identity::of_member("n1".into(), "127.0.0.1:1".into(), &membership, Secret::draw());
@@ -417,7 +417,7 @@ pub(super) mod tests {
         let table = PeerTable::default();
         let gossip = Gossip { process_id: 3, api_address: "127.0.0.1:9".into(), ..Gossip::default() };
         table.set_link(NodeId(2), None, Link { incoming_cut: true, outgoing_cut: false });
-        assert_eq!(table.facts(), BTreeMap::new(), "a cut alone shows nothing");
+        assert_eq!(table.facts(), VecMap::new(), "a cut alone shows nothing");
         assert!(table.heard(NodeId(2), gossip.clone()));
         assert!(!table.heard(NodeId(2), gossip));
         table.set_reached(NodeId(2), Some("127.0.0.1:2"));

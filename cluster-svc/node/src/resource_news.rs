@@ -14,8 +14,7 @@
 //! answer the drain depends (`cluster_engine::state`, drain). Never sent, because nothing in this cluster corresponds:
 //! docs/resource-types.md says which.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::state::{ClusterState, Delta, MoveKind, Object, Resource, ResourceState, Update};
 use cluster_engine::{Guid, NodeId};
 use resapi_sys_mock::abi::{
@@ -172,7 +171,7 @@ fn to_each<'a>(resources: impl Iterator<Item = &'a Resource>, code: u32, input: 
 }
 
 fn to_types<'a>(resources: impl Iterator<Item = &'a Resource>, code: u32, input: &[u8], news: &mut Vec<News>) {
-    let types: BTreeSet<&String> = resources.map(|resource| &resource.config.type_name).collect();
+    let types: VecSet<&String> = resources.map(|resource| &resource.config.type_name).collect();
     news.extend(types.into_iter().map(|name| News { to: Audience::Type(name.clone()), code, input: input.to_vec() }));
 }
 

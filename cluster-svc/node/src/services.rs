@@ -3,11 +3,10 @@
 //! `ServiceName` says which, and that is set after the resource was opened. So it is looked at again before each Online, and a
 //! resource that is in the wrong monitor is closed there and opened in the other one.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use clusreg::Hive;
+use clusreg::{Hive, VecMap, VecSet};
 use clusres::generic_service::is_on_windows;
 use cluster_engine::Guid;
 use cluster_engine::call::OpenSpec;
@@ -17,14 +16,14 @@ use super::wine::{Host, Kind, Windows};
 /// Those that are open on this node.
 pub(super) struct Services {
     shared_dir: PathBuf,
-    open: BTreeMap<Guid, Arc<OpenSpec>>,
+    open: VecMap<Guid, Arc<OpenSpec>>,
     /// Closed in a monitor that has not said so yet.
-    left: BTreeSet<(Guid, Host)>,
+    left: VecSet<(Guid, Host)>,
 }
 
 impl Services {
     pub(super) fn new(shared_dir: PathBuf) -> Services {
-        Services { shared_dir, open: BTreeMap::new(), left: BTreeSet::new() }
+        Services { shared_dir, open: VecMap::new(), left: VecSet::new() }
     }
 
     /// A resource is opened. The kind of its monitor, when it is a Generic Service.

@@ -8,10 +8,10 @@
 //! Between machines all of it goes over TLS ([`super::tls`]). On one computer nothing is encrypted, and a service listens on a
 //! loopback address only.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use clusreg::VecMap;
 use cluster_api::frame::Frames;
 use cluster_engine::PeerMessage;
 use cluster_engine::call::MonitorKey;
@@ -104,7 +104,7 @@ pub struct Membership {
     /// The lineage of the cluster.
     pub lineage: Lineage,
     /// Where the members listen.
-    pub peers: BTreeMap<NodeId, String>,
+    pub peers: VecMap<NodeId, String>,
     /// The secrets that the cluster had before, the newest first: resources may have had things encrypted with them.
     pub former_secrets: Vec<Secret>,
 }
@@ -128,7 +128,7 @@ pub struct Gossip {
     /// Its monitor processes.
     pub monitors: Vec<(MonitorKey, u32)>,
     /// Where it reaches the others: whoever has lost one finds it there.
-    pub reached: BTreeMap<NodeId, String>,
+    pub reached: VecMap<NodeId, String>,
 }
 
 /// The whole frame of a message, length included.

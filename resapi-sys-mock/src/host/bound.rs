@@ -121,15 +121,13 @@ impl Bound {
     pub fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {
         let function = self.table.ClusterRegEnumValue.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let mut name = vec![0u16; NAME_MAX_UNITS];
-        let mut found = String::new();
+        let mut units = 0;
         let value = read_growing(|kind, data, size| {
-            let mut units = NAME_MAX_UNITS as u32;
+            units = NAME_MAX_UNITS as u32;
             // SAFETY: by the promise of `new`; both buffers have the room stated.
-            let code = unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size) };
-            found = String::from_utf16_lossy(&name[..(units as usize).min(NAME_MAX_UNITS)]);
-            code
+            unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size) }
         })?;
-        Ok((found, value))
+        Ok((String::from_utf16_lossy(&name[..(units as usize).min(NAME_MAX_UNITS)]), value))
     }
 
     /// Name of the key at a position. 259 after the last one.

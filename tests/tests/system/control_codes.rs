@@ -209,3 +209,21 @@ fn a_registry_checkpoint_travels_with_its_resource() {
     assert_eq!(stage.send_one("R", "resource", delete, "Software\\App"), 2);
     stage.lab.end();
 }
+
+#[test]
+fn the_command_line_gets_for_a_code_what_clusapi_gets() {
+    let stage = LibraryStage::new("codes.c", "Codes");
+    groups::online(&stage.lab, "G");
+    let control = |code: u32| -> serde_json::Value {
+        let output = wolfden_tests::lab::command(
+            &stage.ground,
+            &["--json", "resource", "control", "R", &format!("{code:#010x}")],
+        );
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{code:#x}: {error}: {output:?}"))
+    };
+    for code in [CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_NETWORK_NAME] {
+        assert_eq!(control(code)["Code"], stage.send_one("R", "resource", code, ""), "{code:#x}");
+    }
+    let list = control(0x0100_0059);
+    assert!(list["Code"] == 0 && list["Output"].as_str().is_some_and(|output| output.len() > 500), "{list}");
+}

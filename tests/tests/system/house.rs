@@ -388,8 +388,8 @@ fn public_functions_types_and_constants_are_documented() {
         for (number, line) in file.text.lines().map(str::trim).enumerate() {
             let is_public =
                 line.strip_prefix("pub ").is_some_and(|rest| kinds.iter().any(|kind| rest.starts_with(kind)));
-            // What a macro makes is documented where that is used.
-            if is_public && !is_documented && !line.contains('$') {
+            // Not what a macro or a generator makes.
+            if is_public && !is_documented && !line.contains(['$', '\\']) {
                 wrong.push(format!("{}:{}: {line}", file.path, number + 1));
             }
             is_in_attribute |= line.starts_with("#[");

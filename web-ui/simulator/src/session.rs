@@ -2,8 +2,7 @@
 //!
 //! Everything that is done is a line of a scenario, whoever does it: so a run is its text, and the text is the run.
 
-use std::collections::BTreeSet;
-
+use clusreg::VecSet;
 use cluster_engine::state::ClusterState;
 use cluster_engine::{Change, Component, Level, LogPlace, Millis, NotDone, Notice, Processes, Subject, Time};
 use cluster_sim::scenario::script::{Act, Condition, Fault, Moment, Script, ServiceFault, Step, StepKind};
@@ -30,7 +29,7 @@ pub struct Session {
     limit: Option<Time>,
     failures: Vec<Failure>,
     /// Replicated notices that were told already: a node that starts tells them again.
-    known: BTreeSet<LogPlace>,
+    known: VecSet<LogPlace>,
     notices: Vec<NoticeView>,
     steps: Vec<Done>,
     /// When the last step was done, ms after `begin`.

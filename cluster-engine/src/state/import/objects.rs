@@ -1,8 +1,6 @@
 //! Objects of an import: finding them here, making those that are not here, and what follows when everything is written.
 
-use std::collections::BTreeSet;
-
-use clusreg::{Hive, Key, Value};
+use clusreg::{Hive, Key, Value, VecSet};
 use cluster_api::names;
 
 use super::{Fate, Import, subkeys};
@@ -82,7 +80,7 @@ impl Import<'_> {
 
     pub(super) fn make_resources(&mut self, text: &Hive) {
         let witness = text.sz("Quorum", "Resource").and_then(|id| id.parse::<Guid>().ok());
-        let taken: BTreeSet<String> = self.state.resources.values().map(|r| names::fold(&r.config.name)).collect();
+        let taken: VecSet<String> = self.state.resources.values().map(|r| names::fold(&r.config.name)).collect();
         for key in subkeys(text, "Resources") {
             let Ok(id) = key.name().parse::<Guid>() else { continue };
             let home = self.offer.home(id);

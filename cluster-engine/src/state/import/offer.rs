@@ -1,8 +1,6 @@
 //! What the text of an import says, and which object here each of its objects is.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use clusreg::{Batch, Command, FileTime, Hive, Key, Value, ValueType};
+use clusreg::{Batch, Command, FileTime, Hive, Key, Value, ValueType, VecMap, VecSet};
 
 use super::subkeys;
 use crate::state::ClusterState;
@@ -24,15 +22,15 @@ pub(super) struct Offer {
     /// It says that it comes from another cluster.
     pub(super) is_foreign: bool,
     /// Groups and resources of the text that are left out.
-    pub(super) left: BTreeSet<Guid>,
+    pub(super) left: VecSet<Guid>,
     /// Ids of the text, and the ids that these objects have here.
-    ids: BTreeMap<Guid, Guid>,
+    ids: VecMap<Guid, Guid>,
     /// Some object has another id here.
     has_other_ids: bool,
     /// Keys that the text names itself, folded. Keys above them are there as well, but the text does not speak of them.
-    named: BTreeSet<String>,
+    named: VecSet<String>,
     /// The group of each resource.
-    homes: BTreeMap<Guid, Guid>,
+    homes: VecMap<Guid, Guid>,
 }
 
 impl Offer {
@@ -46,7 +44,7 @@ impl Offer {
         text.apply(batch, FileTime::default()).map_err(|error| refuse(&error))?;
         let (mut deleted, mut unset) = (Vec::new(), Vec::new());
         let mut current = batch.base.clone();
-        let mut named = BTreeSet::new();
+        let mut named = VecSet::new();
         for command in &batch.commands {
             match command {
                 Command::CreateKey { path } => {
@@ -65,14 +63,14 @@ impl Offer {
         // What is set again further down is not deleted.
         unset.retain(|(path, name)| text.value(path, name).is_none());
         let cluster = text.sz("", "ClusterInstanceID").and_then(|id| id.parse::<Guid>().ok());
-        let mut homes = BTreeMap::new();
+        let mut homes = VecMap::new();
         for group in subkeys(&text, "Groups") {
             let Ok(id) = group.name().parse::<Guid>() else { continue };
             let resources = group.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
             homes.extend(resources.iter().filter_map(|resource| Some((resource.parse().ok()?, id))));
         }
         let is_foreign = cluster.is_some_and(|cluster| cluster != own);
-        let (left, ids, has_other_ids) = (BTreeSet::new(), BTreeMap::new(), false);
+        let (left, ids, has_other_ids) = (VecSet::new(), VecMap::new(), false);
         Ok(Offer { text, deleted, unset, is_foreign, left, ids, has_other_ids, named, homes })
     }
 

@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn what_is_no_library_is_said() {
-        for (bytes, words) in [(&b""[..], "no library at all"), (b"#!/bin/sh\n", "no library at all")] {
+        for (bytes, words) in [(&b""[..], "not a library"), (b"#!/bin/sh\n", "not a library")] {
             let why = read(Path::new("/x"), bytes).expect_err("no library");
             assert!(why.contains(words), "{why}");
         }

@@ -1,8 +1,8 @@
 //! What a test of a library found, for people, as JSON and as JUnit XML.
 
-use std::collections::BTreeMap;
 use std::io;
 
+use clusreg::VecMap;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 use serde_json::json;
@@ -50,9 +50,9 @@ pub(super) fn line(case: &CaseReport) -> String {
 
 /// Turns what was remarked over all cases into cases of their own.
 pub(super) fn judge(remarks: &[Remark], is_testable: bool) -> Vec<CaseReport> {
-    let mut slow: BTreeMap<&str, (u64, u64)> = BTreeMap::new();
-    let mut forbidden: BTreeMap<String, u64> = BTreeMap::new();
-    let mut complaints: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut slow: VecMap<&str, (u64, u64)> = VecMap::new();
+    let mut forbidden: VecMap<String, u64> = VecMap::new();
+    let mut complaints: VecMap<&str, u64> = VecMap::new();
     for remark in remarks {
         match remark {
             Remark::Slow(call, took_ms) => {
@@ -69,7 +69,7 @@ pub(super) fn judge(remarks: &[Remark], is_testable: bool) -> Vec<CaseReport> {
     }
     let slow: Vec<String> =
         slow.iter().map(|(call, (times, most))| format!("{call} {times} times, up to {most} ms")).collect();
-    let forbidden: Vec<String> = forbidden.into_keys().collect();
+    let forbidden: Vec<String> = forbidden.into_iter().map(|(name, _)| name).collect();
     let complaints: Vec<String> = complaints.keys().map(|text| (*text).to_owned()).collect();
     let case = |name: &str, about: &str, found: Vec<String>, good: &str| {
         let verdict = match (is_testable, found.is_empty()) {

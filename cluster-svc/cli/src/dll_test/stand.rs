@@ -1,7 +1,7 @@
 //! A Cluster service for one monitor, in memory: starts it, lets it in, grants its lease, answers its registry calls, and
 //! writes down what it says. Every wait has an end.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::Write;
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use clusreg::{FileTime, Hive};
+use clusreg::{FileTime, Hive, VecSet};
 use cluster_engine::state::Command as Change;
 use resapi_sys_mock::access::whereabouts::{ENDPOINT_VARIABLE, NO_CLUSTER};
 use resmon::call_record;
@@ -70,7 +70,7 @@ pub(crate) struct Stand {
     /// Statuses that came while something else was waited for.
     statuses: Vec<(Guid, u64, Status)>,
     /// Questions whose answers nobody waits for.
-    unawaited: BTreeSet<u64>,
+    unawaited: VecSet<u64>,
 }
 
 /// Limits that no honest call meets, intervals that make no test wait.
@@ -150,7 +150,7 @@ impl Stand {
             said: Arc::default(),
             quorum_losses: 0,
             statuses: Vec::new(),
-            unawaited: BTreeSet::new(),
+            unawaited: VecSet::new(),
         })
     }
 

@@ -172,7 +172,7 @@ async fn own(api: &Api, of: Option<&str>) -> Answered<Vec<LibraryView>> {
 /// Each with its library.
 fn views(
     sight: Sight<'_>,
-    versions: &BTreeMap<Guid, LibraryVersion>,
+    versions: &clusreg::VecMap<Guid, LibraryVersion>,
     of: Option<&str>,
 ) -> (Vec<LibraryView>, Vec<(String, LibraryVersion)>) {
     let mut found = (Vec::new(), Vec::new());

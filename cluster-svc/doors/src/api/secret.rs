@@ -3,7 +3,6 @@
 //!
 //! `POST` is for people, `PUT` for the nodes: so they give each other the next secret.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use axum::extract::State;
@@ -11,6 +10,7 @@ use axum::http::{Method as Verb, Uri};
 use axum::{Extension, Json};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use clusreg::VecSet;
 use cluster_engine::state::{Command, NodeState};
 use cluster_engine::{NodeId, Refusal, code};
 use cluster_node::secret::Secret;
@@ -178,9 +178,9 @@ struct Giving<'a> {
 
 impl Giving<'_> {
     /// Gives it to every member, also to those that come up meanwhile.
-    async fn to_all(&self) -> Answered<BTreeSet<NodeId>> {
+    async fn to_all(&self) -> Answered<VecSet<NodeId>> {
         let end = Instant::now() + GIVING;
-        let mut given = BTreeSet::new();
+        let mut given = VecSet::new();
         loop {
             let missing =
                 members(self.api).await?.into_iter().filter(|one| !given.contains(&one.id) && !one.is_leaving);

@@ -4,12 +4,12 @@
 //! others, and puts the steps in the order of their times. A node that is frozen, dead or unknown is named instead: what is
 //! missing is said. This is done over the REST API, so it works across a partition of the cluster's own network.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri};
+use clusreg::VecMap;
 use cluster_engine::{NodeId, Refusal, code};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -55,7 +55,7 @@ pub(super) async fn show(State(api): State<Api>, Asked(which): Asked<Which>, hop
     let mut view = StepsView { steps: own(&api), silent: Vec::new() };
     if !hop.is_passed_on() {
         let me = api.backend.facts().node;
-        let others = move |sight: super::views::Sight<'_>| -> BTreeMap<NodeId, String> {
+        let others = move |sight: super::views::Sight<'_>| -> VecMap<NodeId, String> {
             let nodes = sight.state.nodes.values().filter(|n| n.id != me);
             nodes.map(|n| (n.id, n.config.name.clone())).collect()
         };
@@ -68,7 +68,7 @@ pub(super) async fn show(State(api): State<Api>, Asked(which): Asked<Which>, hop
         }
         // Times are all of one form in UTC, so their text sorts as they do. Equal ones stay in order.
         view.steps.sort_by(|a, b| a.time.cmp(&b.time));
-        let mut known = std::collections::BTreeSet::new();
+        let mut known = clusreg::VecSet::new();
         view.steps.retain(|step| step.id.as_ref().is_none_or(|id| known.insert(id.clone())));
     }
     let surplus = view.steps.len().saturating_sub(limit);

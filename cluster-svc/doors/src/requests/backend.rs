@@ -70,8 +70,8 @@ pub trait Backend: Send + Sync + 'static {
         input: Vec<u8>,
     ) -> Later<'_, Result<(u32, Vec<u8>), NotDone>>;
     /// In which version of its library each resource is open on this node. Types that are built in have none.
-    fn libraries(&self) -> Later<'_, Result<BTreeMap<Guid, LibraryVersion>, Gone>> {
-        Box::pin(async { Ok(BTreeMap::new()) })
+    fn libraries(&self) -> Later<'_, Result<clusreg::VecMap<Guid, LibraryVersion>, Gone>> {
+        Box::pin(async { Ok(clusreg::VecMap::new()) })
     }
     /// Reloads the library of this name for resources that do not run on this node. Returns at once.
     fn renew(&self, _dll_name: String) {}

@@ -350,7 +350,7 @@ const NETWORK_NAME_TYPE: &str = "Network Name";
 /// The name that the first Network Name below a resource publishes.
 fn served_name(state: &ClusterState, resource: &Resource) -> Option<String> {
     let mut waiting: Vec<Guid> = resource.config.dependencies.providers().collect();
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = clusreg::VecSet::new();
     while let Some(id) = waiting.pop() {
         let Some(provider) = state.resources.get(&id).filter(|_| seen.insert(id)) else { continue };
         if names::same(&provider.config.type_name, NETWORK_NAME_TYPE) {

@@ -80,7 +80,7 @@ impl Backend for NodeHandle {
         Box::pin(NodeHandle::type_control(self, type_name, dll_name, code, input))
     }
 
-    fn libraries(&self) -> Later<'_, Result<BTreeMap<Guid, LibraryVersion>, Gone>> {
+    fn libraries(&self) -> Later<'_, Result<clusreg::VecMap<Guid, LibraryVersion>, Gone>> {
         Box::pin(NodeHandle::libraries(self))
     }
 

@@ -1,8 +1,8 @@
 //! The clients of this node: who waits for which answer of the engine.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use clusreg::VecMap;
 use cluster_engine::state::{Answer, ClusterState, Command};
 use cluster_engine::{Event, NotDone, Refusal, code};
 use resmon::protocol::{RequestId, ToMonitor};
@@ -32,8 +32,8 @@ pub(super) enum Ticket {
 /// Everybody who waits.
 #[derive(Default)]
 pub(super) struct Clients {
-    changes: BTreeMap<u64, Ticket>,
-    readers: BTreeMap<u64, oneshot::Sender<bool>>,
+    changes: VecMap<u64, Ticket>,
+    readers: VecMap<u64, oneshot::Sender<bool>>,
     newest: u64,
 }
 

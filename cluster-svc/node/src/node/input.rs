@@ -1,7 +1,6 @@
 //! What the node's task is told, by clients, other nodes and its own helpers.
 
-use std::collections::BTreeMap;
-
+use clusreg::VecMap;
 use cluster_engine::Engine;
 use cluster_engine::PeerMessage;
 use cluster_engine::state::{Answer, Command};
@@ -46,7 +45,7 @@ pub enum Input {
     /// ResourceTypeControl.
     TypeControl { of: TypeName, code: u32, input: Vec<u8>, answer: oneshot::Sender<ControlAnswer> },
     /// Which versions of their libraries resources are open in.
-    Libraries(oneshot::Sender<BTreeMap<Guid, LibraryVersion>>),
+    Libraries(oneshot::Sender<VecMap<Guid, LibraryVersion>>),
     /// Reload the library of this name for resources that do not run.
     Renew(String),
     /// A member gives this node the next secret of the cluster.

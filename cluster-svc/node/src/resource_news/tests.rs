@@ -119,7 +119,7 @@ fn who_runs_hears_of_its_providers() {
     check([online.clone(), offline.clone()], &[]);
     let (name, type_name) = ("Other".into(), "IP Address".into());
     let other = Command::CreateResource { id: Guid(0x99), group: WEB, name, type_name, separate_monitor: false };
-    let either = Command::SetDependencies { dependent: SITE, expression: "[Web IP] or [Other]".into() };
+    let either = Command::SetDependencies { dependent: SITE, expression: "([Web IP] or [Other])".into() };
     let mut cluster = Fixture::default();
     heard(&mut cluster, ME, [other, either, online]);
     let told = heard(&mut cluster, ME, [offline, Command::OnlineResource { resource: IP }]);

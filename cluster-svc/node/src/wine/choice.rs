@@ -1,9 +1,9 @@
 //! Which process hosts a resource, by the `DllName` of its type.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use clusreg::VecMap;
 use cluster_engine::call::MonitorKey;
 
 use super::image;
@@ -56,13 +56,13 @@ pub type Refused = (u32, String);
 pub struct Windows {
     executable: PathBuf,
     prefix: PathBuf,
-    seen: BTreeMap<PathBuf, (Option<SystemTime>, u64)>,
+    seen: VecMap<PathBuf, (Option<SystemTime>, u64)>,
 }
 
 impl Windows {
     /// `executable` is that of the service, `prefix` the one of this node, which may not exist yet.
     pub fn new(executable: PathBuf, prefix: PathBuf) -> Windows {
-        Windows { executable, prefix, seen: BTreeMap::new() }
+        Windows { executable, prefix, seen: VecMap::new() }
     }
 
     /// Which kind of process hosts a type with this `DllName`.

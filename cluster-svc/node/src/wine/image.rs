@@ -8,8 +8,9 @@
 
 mod file;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+use clusreg::VecSet;
 
 use self::file::{Function, Import, delayed, exports, imported, imports, parse, read};
 use super::choice::Refused;
@@ -64,7 +65,7 @@ pub(crate) fn check(path: &Path, ours: &Path, places: &[PathBuf]) -> Result<(), 
     let bytes = read(path)?;
     let first = imports(&bytes).map_err(|(code, what)| (code, format!("{} is {what}", path.display())))?;
     let shelf = Shelf::new(path, ours, places);
-    let (mut waiting, mut seen) = (vec![(path.to_owned(), first)], BTreeSet::new());
+    let (mut waiting, mut seen) = (vec![(path.to_owned(), first)], VecSet::new());
     while let Some((whose, imports)) = waiting.pop() {
         check_imports(&whose, &imports, &shelf)?;
         // What lies beside the DLL is loaded with it, and needs others in turn. Those of the system are sound.
@@ -169,7 +170,7 @@ struct Lack {
 struct Shelf {
     dirs: Vec<(Origin, PathBuf)>,
     /// Names of all DLLs; `None` where Wine keeps its own in a directory that is not known, and nothing can be said about what it has.
-    names: Option<BTreeSet<String>>,
+    names: Option<VecSet<String>>,
 }
 
 impl Shelf {
@@ -236,8 +237,8 @@ impl Shelf {
 
 /// What a DLL exports.
 struct Exported {
-    names: BTreeSet<Vec<u8>>,
-    numbers: BTreeSet<u32>,
+    names: VecSet<Vec<u8>>,
+    numbers: VecSet<u32>,
 }
 
 impl Exported {
@@ -274,7 +275,7 @@ fn names_in(dir: &Path) -> Vec<String> {
     entries.flatten().map(|entry| entry.file_name().to_string_lossy().to_lowercase()).collect()
 }
 
-fn is_there(import: &str, names: &BTreeSet<String>) -> bool {
+fn is_there(import: &str, names: &VecSet<String>) -> bool {
     let import = file_name_of(import);
     // Names of sets of functions, which no file has.
     let is_set = import.starts_with("api-ms-") || import.starts_with("ext-ms-");

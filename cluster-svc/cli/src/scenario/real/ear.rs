@@ -4,10 +4,10 @@
 //! frozen, the listener comes again; what was told meanwhile stands in the node's history. A notice of the replicated log
 //! has a place and is kept once; a local one is known by its node, its time and its text.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use clusreg::VecSet;
 use cluster_engine::{ArbitrationStep, LogPlace, Time};
 use cluster_sim::scenario::Diary;
 use cluster_sim::scenario::entry::{Entry, Told};
@@ -34,7 +34,7 @@ pub(super) struct Ear {
 #[derive(Debug, Default)]
 struct HeardSoFar {
     diary: Diary,
-    local: BTreeSet<(String, u64, String)>,
+    local: VecSet<(String, u64, String)>,
 }
 
 impl Ear {

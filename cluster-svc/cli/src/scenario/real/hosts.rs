@@ -4,11 +4,11 @@
 //! what no node can see. A frozen node does nothing, although its processes hold their locks until the lab takes them
 //! away, as a dead machine's would be; so it does not count.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use clusreg::{VecMap, VecSet};
 use stand_in::manner;
 
 /// How often it is looked.
@@ -19,9 +19,9 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct Hosts {
     pub(super) nodes: Vec<String>,
     /// The folders of the resources.
-    pub(super) resources: BTreeMap<String, PathBuf>,
+    pub(super) resources: VecMap<String, PathBuf>,
     /// Nodes that are frozen.
-    pub(super) frozen: BTreeSet<String>,
+    pub(super) frozen: VecSet<String>,
     /// The first time that the promise was broken.
     pub(super) broken: Option<String>,
 }
@@ -59,7 +59,7 @@ mod tests {
         std::fs::create_dir_all(&folder).expect("a folder");
         let mut hosts = Hosts {
             nodes: vec!["n1".into(), "n2".into()],
-            resources: BTreeMap::from([("App".to_owned(), folder.clone())]),
+            resources: VecMap::from([("App".to_owned(), folder.clone())]),
             ..Hosts::default()
         };
         let lock = |node: &str| {

@@ -24,11 +24,11 @@ mod looks;
 mod prepare;
 mod sight;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use clusreg::{VecMap, VecSet};
 use clusres::private;
 use cluster_engine::quorum::Witness;
 use cluster_engine::{Millis, NotDone};
@@ -113,11 +113,11 @@ struct Cast {
     clock: Clock,
     nodes: Vec<String>,
     /// The folder of each resource.
-    resources: BTreeMap<String, PathBuf>,
-    devices: BTreeMap<String, Witness>,
-    groups: BTreeSet<String>,
+    resources: VecMap<String, PathBuf>,
+    devices: VecMap<String, Witness>,
+    groups: VecSet<String>,
     /// Pairs of nodes between which something is cut.
-    cuts: BTreeSet<(String, String)>,
+    cuts: VecSet<(String, String)>,
     writes: u32,
     /// Values that were acknowledged.
     kept: Vec<String>,
@@ -153,10 +153,10 @@ impl Real {
             hosts: Arc::default(),
             clock,
             nodes: Vec::new(),
-            resources: BTreeMap::new(),
-            devices: BTreeMap::new(),
-            groups: BTreeSet::new(),
-            cuts: BTreeSet::new(),
+            resources: VecMap::new(),
+            devices: VecMap::new(),
+            groups: VecSet::new(),
+            cuts: VecSet::new(),
             writes: 0,
             kept: Vec::new(),
             heard: None,

@@ -143,7 +143,7 @@ fn missing_dlls_are_named() {
     // One that imports itself needs nobody else.
     std::fs::write(folder.path().join("vendor.dll"), dll("Wanted", "vendor.dll")).expect("written");
     assert_eq!(check(&path, &ours, &[]), Ok(()));
-    assert!(is_there("API-MS-WIN-core-synch-l1-2-0.dll", &BTreeSet::new()));
+    assert!(is_there("API-MS-WIN-core-synch-l1-2-0.dll", &VecSet::new()));
     assert!(is_there("kernel32", &["kernel32.dll".into()].into()));
     let (code, text) = check(&folder.path().join("none.dll"), &ours, &[]).expect_err("not there");
     assert!(code == MOD_NOT_FOUND && text.contains("cannot be read"), "{text}");

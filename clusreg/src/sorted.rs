@@ -1,0 +1,334 @@
+//! An ordered map and set that are sorted vectors. Their methods do what those of `BTreeMap` and `BTreeSet` do, and they are
+//! serialized alike.
+//!
+//! Most maps of a cluster hold a handful of nodes, and a B-tree is compiled again for each type of key and value: that was a third of
+//! the engine's code and build time. To insert or remove moves what follows, so a long queue is better off in a `BTreeMap`.
+
+mod set;
+
+use std::borrow::Borrow;
+use std::fmt;
+use std::marker::PhantomData;
+use std::ops::{Bound, Index, RangeBounds};
+
+use serde::de::{MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+pub use set::VecSet;
+
+/// Values in the order of their keys.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct VecMap<K, V>(Vec<(K, V)>);
+
+/// A key, and where it is or belongs.
+pub struct Entry<'a, K, V> {
+    map: &'a mut VecMap<K, V>,
+    key: K,
+    found: Result<usize, usize>,
+}
+
+impl<K, V> VecMap<K, V> {
+    /// Allocates nothing.
+    #[must_use]
+    pub const fn new() -> Self {
+        VecMap(Vec::new())
+    }
+
+    /// The number of keys.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Has it no key?
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Keeps its memory.
+    pub fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    /// In order.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> + ExactSizeIterator + Clone {
+        self.0.iter().map(|(key, value)| (key, value))
+    }
+
+    /// In order.
+    pub fn iter_mut(&mut self) -> impl DoubleEndedIterator<Item = (&K, &mut V)> {
+        self.0.iter_mut().map(|(key, value)| (&*key, value))
+    }
+
+    /// In order.
+    pub fn keys(&self) -> impl DoubleEndedIterator<Item = &K> + ExactSizeIterator + Clone {
+        self.0.iter().map(|(key, _)| key)
+    }
+
+    /// In the order of their keys.
+    pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> + ExactSizeIterator + Clone {
+        self.0.iter().map(|(_, value)| value)
+    }
+
+    /// In the order of their keys.
+    pub fn values_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut V> {
+        self.0.iter_mut().map(|(_, value)| value)
+    }
+
+    /// In the order of their keys.
+    pub fn into_values(self) -> impl DoubleEndedIterator<Item = V> {
+        self.0.into_iter().map(|(_, value)| value)
+    }
+
+    /// Takes the entry with the least key out.
+    pub fn pop_first(&mut self) -> Option<(K, V)> {
+        (!self.is_empty()).then(|| self.0.remove(0))
+    }
+
+    /// Removes the entries that are not wanted.
+    pub fn retain(&mut self, mut is_wanted: impl FnMut(&K, &mut V) -> bool) {
+        self.0.retain_mut(|(key, value)| is_wanted(key, value));
+    }
+}
+
+impl<K: Ord, V> VecMap<K, V> {
+    fn find<Q: Ord + ?Sized>(&self, key: &Q) -> Result<usize, usize>
+    where
+        K: Borrow<Q>,
+    {
+        self.0.binary_search_by(|(known, _)| known.borrow().cmp(key))
+    }
+
+    /// A binary search.
+    pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+    {
+        Some(&self.0[self.find(key).ok()?].1)
+    }
+
+    /// A binary search.
+    pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
+    where
+        K: Borrow<Q>,
+    {
+        let at = self.find(key).ok()?;
+        Some(&mut self.0[at].1)
+    }
+
+    /// A binary search.
+    pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        self.find(key).is_ok()
+    }
+
+    /// Returns the value that it replaces.
+    pub fn insert(&mut self, key: K, value: V) -> Option<V> {
+        // Many keys come in order.
+        let found = if self.0.last().is_none_or(|(last, _)| *last < key) { Err(self.len()) } else { self.find(&key) };
+        match found {
+            Ok(at) => Some(std::mem::replace(&mut self.0[at].1, value)),
+            Err(at) => {
+                self.0.insert(at, (key, value));
+                None
+            }
+        }
+    }
+
+    /// Returns the value that the key had.
+    pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
+    where
+        K: Borrow<Q>,
+    {
+        Some(self.0.remove(self.find(key).ok()?).1)
+    }
+
+    /// For a value that is made when it is missing.
+    pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
+        Entry { found: self.find(&key), map: self, key }
+    }
+
+    /// The entries with these keys, in order.
+    pub fn range<R: RangeBounds<K>>(&self, keys: R) -> impl DoubleEndedIterator<Item = (&K, &V)> + use<'_, K, V, R> {
+        let start = self.0.partition_point(|(key, _)| !(keys.start_bound(), Bound::Unbounded).contains(key));
+        let rest = &self.0[start..];
+        rest[..rest.partition_point(|(key, _)| keys.contains(key))].iter().map(|(key, value)| (key, value))
+    }
+
+    /// Takes this key and all later ones out.
+    #[must_use]
+    pub fn split_off(&mut self, key: &K) -> Self {
+        let (Ok(at) | Err(at)) = self.find(key);
+        VecMap(self.0.split_off(at))
+    }
+
+    /// Removes all keys before this one.
+    pub fn remove_before(&mut self, key: &K) {
+        let (Ok(at) | Err(at)) = self.find(key);
+        self.0.drain(..at);
+    }
+}
+
+impl<'a, K, V> Entry<'a, K, V> {
+    /// The value that is there, or else a new one.
+    pub fn or_insert_with(self, make: impl FnOnce() -> V) -> &'a mut V {
+        let (Ok(at) | Err(at)) = self.found;
+        if self.found.is_err() {
+            self.map.0.insert(at, (self.key, make()));
+        }
+        &mut self.map.0[at].1
+    }
+
+    /// The value that is there, or else this one.
+    pub fn or_insert(self, value: V) -> &'a mut V {
+        self.or_insert_with(|| value)
+    }
+
+    /// The value that is there, or else the default.
+    pub fn or_default(self) -> &'a mut V
+    where
+        V: Default,
+    {
+        self.or_insert_with(V::default)
+    }
+}
+
+impl<K, V> Default for VecMap<K, V> {
+    fn default() -> Self {
+        VecMap::new()
+    }
+}
+
+impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for VecMap<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+impl<K: Ord + Borrow<Q>, Q: Ord + ?Sized, V> Index<&Q> for VecMap<K, V> {
+    type Output = V;
+
+    fn index(&self, key: &Q) -> &V {
+        self.get(key).expect("whoever indexes knows that it is there")
+    }
+}
+
+impl<K: Ord, V> Extend<(K, V)> for VecMap<K, V> {
+    fn extend<T: IntoIterator<Item = (K, V)>>(&mut self, entries: T) {
+        for (key, value) in entries {
+            self.insert(key, value);
+        }
+    }
+}
+
+impl<K: Ord, V> FromIterator<(K, V)> for VecMap<K, V> {
+    fn from_iter<T: IntoIterator<Item = (K, V)>>(entries: T) -> Self {
+        let mut map = VecMap::new();
+        map.extend(entries);
+        map
+    }
+}
+
+impl<K: Ord, V, const N: usize> From<[(K, V); N]> for VecMap<K, V> {
+    fn from(entries: [(K, V); N]) -> Self {
+        entries.into_iter().collect()
+    }
+}
+
+impl<K, V> IntoIterator for VecMap<K, V> {
+    type Item = (K, V);
+    type IntoIter = std::vec::IntoIter<(K, V)>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.into_iter()
+    }
+}
+
+impl<'a, K, V> IntoIterator for &'a VecMap<K, V> {
+    type Item = &'a (K, V);
+    type IntoIter = std::slice::Iter<'a, (K, V)>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter()
+    }
+}
+
+impl<'a, K, V> IntoIterator for &'a mut VecMap<K, V> {
+    type Item = (&'a K, &'a mut V);
+    type IntoIter = std::iter::Map<std::slice::IterMut<'a, (K, V)>, fn(&'a mut (K, V)) -> Self::Item>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.0.iter_mut().map(|(key, value)| (&*key, value))
+    }
+}
+
+impl<K: Serialize, V: Serialize> Serialize for VecMap<K, V> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.iter())
+    }
+}
+
+impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>> Deserialize<'de> for VecMap<K, V> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Reader(PhantomData))
+    }
+}
+
+struct Reader<K, V>(PhantomData<(K, V)>);
+
+impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>> Visitor<'de> for Reader<K, V> {
+    type Value = VecMap<K, V>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<VecMap<K, V>, A::Error> {
+        let mut map = VecMap::new();
+        while let Some((key, value)) = entries.next_entry()? {
+            map.insert(key, value);
+        }
+        Ok(map)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn they_do_what_b_trees_do(orders in proptest::collection::vec((0..9u8, 0..40u8, 0..40u8), 0..200)) {
+            let (mut map, mut tree) = (VecMap::new(), BTreeMap::new());
+            let (mut set, mut plain) = (VecSet::new(), BTreeSet::new());
+            for (order, key, value) in orders {
+                match order {
+                    0 => prop_assert_eq!((map.remove(&key), set.remove(&value)), (tree.remove(&key), plain.remove(&value))),
+                    1 => prop_assert_eq!(map.entry(key).or_insert(value), tree.entry(key).or_insert(value)),
+                    2 => prop_assert!(map.split_off(&key).into_iter().eq(tree.split_off(&key))),
+                    3 => {
+                        map.remove_before(&key);
+                        tree = tree.split_off(&key);
+                    }
+                    _ => prop_assert_eq!((map.insert(key, value), set.insert(value)), (tree.insert(key, value), plain.insert(value))),
+                }
+                prop_assert_eq!((map.get(&value), set.contains(&key)), (tree.get(&value), plain.contains(&key)));
+                prop_assert!(map.range(key..key + value).eq(tree.range(key..key + value)) && map.range(..=key).eq(tree.range(..=key)));
+            }
+            let (keys, same): (VecSet<u8>, BTreeSet<u8>) = (map.keys().rev().copied().collect(), tree.keys().copied().collect());
+            prop_assert!(set.difference(&keys).eq(plain.difference(&same)) && set.intersection(&keys).eq(plain.intersection(&same)));
+            prop_assert!((&set | &keys).into_iter().eq(&plain | &same));
+            prop_assert_eq!(keys.is_subset(&set), same.is_subset(&plain));
+            let bytes = postcard::to_stdvec(&(tree, plain)).expect("numbers");
+            prop_assert_eq!(&postcard::to_stdvec(&(&map, &set)).expect("numbers"), &bytes);
+            prop_assert_eq!(postcard::from_bytes(&bytes), Ok((map, set)));
+        }
+    }
+}
