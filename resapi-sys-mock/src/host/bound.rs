@@ -120,14 +120,21 @@ impl Bound {
     /// Name and value at a position. 259 after the last one.
     pub fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {
         let function = self.table.ClusterRegEnumValue.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
-        let mut name = vec![0u16; NAME_MAX_UNITS];
-        let mut units = 0;
-        let value = read_growing(|kind, data, size| {
-            units = NAME_MAX_UNITS as u32;
-            // SAFETY: by the promise of `new`; both buffers have the room stated.
-            unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size) }
-        })?;
-        Ok((String::from_utf16_lossy(&name[..(units as usize).min(NAME_MAX_UNITS)]), value))
+        let read = |room: usize| {
+            let mut name = vec![0u16; room];
+            let mut units = 0;
+            let value = read_growing(|kind, data, size| {
+                units = room as u32;
+                // SAFETY: by the promise of `new`; both buffers have the room stated.
+                unsafe { function(key as HKEY, index, name.as_mut_ptr(), &mut units, kind, data, size) }
+            })?;
+            Ok((String::from_utf16_lossy(&name[..(units as usize).min(room)]), value))
+        };
+        // Nearly all names are short, and many resources read their properties at once.
+        match read(256) {
+            Err(ERROR_MORE_DATA) => read(NAME_MAX_UNITS),
+            outcome => outcome,
+        }
     }
 
     /// Name of the key at a position. 259 after the last one.
