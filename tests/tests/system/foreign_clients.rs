@@ -188,20 +188,19 @@ fn a_call_that_waits_hears_what_another_connection_does() {
     let (_, code): (u32, u32) = Client::connect(address, 0).call(OFFLINE_GROUP, &(group,));
     assert_eq!(code, 6);
 
-    // The same question asked here and through what libclusapi is built on.
-    let begun = Instant::now();
-    for _ in 0..1000 {
-        let _: u32 = second.call(GET_GROUP_STATE, &(group,));
-    }
-    let foreign = begun.elapsed();
+    // The same question asked here and through what libclusapi is built on: in turns, so that both meet the same load.
     let session = Session::open(lab.url(), None).expect("the cluster answers");
     let ask = Ask::Find { kind: Kind::Group, name: "Script".into() };
     let Ok(Told::Object(found)) = session.ask(&ask) else { panic!("the group is there") };
-    let begun = Instant::now();
+    let (mut foreign, mut own) = (Duration::ZERO, Duration::ZERO);
     for _ in 0..1000 {
+        let begun = Instant::now();
+        let _: u32 = second.call(GET_GROUP_STATE, &(group,));
+        foreign += begun.elapsed();
+        let begun = Instant::now();
         session.ask(&Ask::Look(found.id.clone())).expect("an answer");
+        own += begun.elapsed();
     }
-    let own = begun.elapsed();
     figure(&format!("1,000 calls: {foreign:?} of a foreign client, {own:?} of libclusapi"));
     assert!(foreign < own * 2, "{foreign:?} against {own:?}");
     let _: u32 = second.call(GET_CLUSTER_NAME, &());

@@ -189,6 +189,8 @@ fn machines_with_two_networks_bear_the_loss_of_one() {
     }
     let start = "systemctl enable --now wolfden";
     first.ok(&format!("cluster node run --setup --listen 10.0.0.1 --listen 10.1.0.1\n{start}"));
+    // The token can be read before the service listens.
+    first.until_ready("cluster status");
     let token = first.until_ready("cluster node token");
     let join = format!("cluster node join {} --setup", token.trim());
     second.ok(&format!("{join} --listen 10.0.0.2 --listen 10.1.0.2\n{start}"));
