@@ -17,7 +17,7 @@ const TYPES: [&str; 2] = ["libhello_resource.so", "libstand_in.so"];
 const PACKAGES: [&str; 4] = ["cluster-svc", "clusapi", "resutils", "wolfden-testing"];
 /// The Windows parts, when `cargo xtask windows` has built them.
 const WINDOWS: &str = "windows";
-/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has 19.4 million.
+/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has about 18 million.
 const PROGRAM_BYTES: u64 = 21_000_000;
 /// What is told of the package.
 const SUMMARY: &str = "Emulator of the Windows failover cluster service";
