@@ -10,10 +10,13 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::sync::mpsc;
+use std::time::Duration;
 
 use clusres::application::{Application, Ending, Launch};
 
 const USAGE: &str = "usage: clusres-guard guard|run --pid-file FILE -- PROGRAM [ARGUMENT...]";
+/// How long to wait for the last output: a process that escaped its guard may keep the pipe open.
+const OUTPUT_LIMIT: Duration = Duration::from_secs(2);
 
 fn main() {
     let mut arguments = std::env::args_os().skip(1);
@@ -55,10 +58,15 @@ fn run(arguments: Vec<OsString>) -> i32 {
         environment: BTreeMap::new(),
     };
     let (ended, end) = mpsc::channel();
+    // Closes when the thread that prints has reached the end of the output.
+    let (printing, printed) = mpsc::channel::<()>();
     let started = Application::start(
         &launch,
         || true,
-        |line| println!("{line}"),
+        move |line| {
+            let _held = &printing;
+            println!("{line}");
+        },
         move |ending| {
             // Nobody waits any more only when this process is ending.
             let _ = ended.send(ending);
@@ -72,6 +80,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
                 Ok(Ending::GuardLost) | Err(_) => clusres::guard::EXIT_NOT_STARTED,
             };
             drop(application);
+            let _ = printed.recv_timeout(OUTPUT_LIMIT);
             code
         }
         Err(failure) => {
