@@ -312,13 +312,10 @@ impl Engine {
             Phase::Taking { voter } if round == self.arbiter.round => *voter,
             Phase::Taking { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting(_) => return,
         };
-        let text = format!("The witness's store cannot be opened: {text}.");
-        let mut notice = self.notice(Level::Error, Component::Quorum, text);
-        if self.is_quorate(self.now) {
-            notice.with_event(1557, []);
-        } else {
-            notice.with_event(1573, [&self.state().node_name(self.config.node)]);
-        }
+        let mut notice = match self.is_quorate(self.now) {
+            true => self.event(1557, &[text]),
+            false => self.event(1573, &[&self.state().node_name(self.config.node), text]),
+        };
         notice.step = Some(ArbitrationStep::Refused);
         self.push(Effect::Notice(notice.into()));
         self.arbiter.phase = Phase::Idle;
@@ -345,10 +342,7 @@ impl Engine {
         if was_busy {
             self.push(Effect::WitnessEnd);
         }
-        let mut notice =
-            self.notice(Level::Error, Component::Quorum, format!("Ownership of quorum resource '{name}' was lost."));
-        notice.with_event(1038, [&name]);
-        notice.subject = Some(Subject::Resource(name));
+        let mut notice = self.event(1038, &[&name]);
         notice.step = Some(ArbitrationStep::Ended);
         self.push(Effect::Notice(notice.into()));
         self.pause_arbitration();
@@ -376,16 +370,16 @@ impl Engine {
     }
 
     fn arbitration_failed(&mut self, text: String, reason: Option<&str>) {
-        let why = reason.map(|r| vec![r.to_owned()]).unwrap_or_default();
-        let mut notice = self.notice(Level::Warning, Component::Quorum, text);
+        let state = self.state();
+        let mut notice = match state.quorum.witness.as_ref().filter(|w| w.kind == crate::quorum::Witness::FileShare) {
+            Some(share) => {
+                let path = state.hive.sz(&format!("Resources\\{}\\Parameters", share.resource), "SharePath");
+                self.event(1564, &[&state.resource_name(share.resource), &path.unwrap_or_default(), &text])
+            }
+            None => self.notice(Level::Warning, Component::Quorum, text),
+        };
         notice.step = Some(ArbitrationStep::Lost);
-        notice.why = why;
-        let share = self.state().quorum.witness.as_ref().filter(|w| w.kind == crate::quorum::Witness::FileShare);
-        if let Some(witness) = share {
-            let state = self.state();
-            let path = state.hive.sz(&format!("Resources\\{}\\Parameters", witness.resource), "SharePath");
-            notice.with_event(1564, [&state.resource_name(witness.resource), &path.unwrap_or_default()]);
-        }
+        notice.why.extend(reason.map(str::to_owned));
         self.push(Effect::Notice(notice.into()));
         self.arbiter.phase = Phase::Idle;
         self.pause_arbitration();
@@ -487,13 +481,7 @@ impl Engine {
             return;
         }
         self.give_up_witness("there is no quorum with it; the newest configuration gives votes to others");
-        let mut notice = self.notice(
-            Level::Critical,
-            Component::Quorum,
-            "This node lacks the latest configuration: the witness has a newer one, in which it makes no majority here.",
-        );
-        notice.with_event(1561, []);
-        self.push(Effect::Notice(notice.into()));
+        self.push(Effect::Notice(self.event(1561, &[]).into()));
         self.arbiter.futile = (self.arbiter.futile + 1).min(MOST_FUTILE);
         let pause = Millis((self.detection().0 * FUTILE_PAUSE) << self.arbiter.futile);
         self.arbiter.pause_until = Some(self.now + pause);

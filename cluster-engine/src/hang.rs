@@ -22,10 +22,7 @@ impl Engine {
             return;
         }
         let ends = action > LOG;
-        let then = if ends { "It ends now." } else { "It goes on." };
-        let text = format!("The Cluster service was unresponsive for {} s. {then}", slept.0 / 1000);
-        let mut notice = self.notice(Level::Error, Component::Cs, text);
-        notice.with_event(5377, [&(slept.0 / 1000).to_string()]);
+        let mut notice = self.event(5377, &[&(slept.0 / 1000).to_string(), if ends { "ends now" } else { "goes on" }]);
         notice.why = vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
         self.push(Effect::Notice(notice.into()));
         if ends {

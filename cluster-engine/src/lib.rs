@@ -51,6 +51,7 @@ mod lease;
 mod lineage;
 mod links;
 pub mod membership;
+mod messages;
 mod monitors;
 mod notice;
 mod participation;

@@ -44,13 +44,8 @@ impl Engine {
         if self.rejoining.is_none() {
             self.rejoining = Some(Rejoining { lineage: message.lineage, via: from, is_told: false });
             let name = self.state().node_name(from);
-            let text = format!(
-                "Quorum was forced elsewhere: '{name}' belongs to lineage {}, this node to {own}. It stops and joins again.",
-                message.lineage
-            );
-            let mut notice = self.notice(Level::Critical, Component::Quorum, text);
-            notice.with_event(5396, []);
-            self.push(Effect::Notice(notice.into()));
+            let detail = format!("'{name}' belongs to lineage {}, this node to {own}", message.lineage);
+            self.push(Effect::Notice(self.event(5396, &[&detail]).into()));
         }
         false
     }
@@ -63,13 +58,8 @@ impl Engine {
         }
         self.rejoining = Some(Rejoining { lineage: self.config.lineage, via, is_told: false });
         let name = self.state().node_name(via);
-        let text = format!(
-            "The store of this node was rolled back to an earlier state: '{name}' has seen it at a later log position. This node \
-             stops, and joins again to copy the database from the others."
-        );
-        let mut notice = self.notice(Level::Critical, Component::Node, text);
-        notice.with_event(1073, ["the store was rolled back to an earlier state"]);
-        self.push(Effect::Notice(notice.into()));
+        let error = format!("'{name}' has seen it at a later log position");
+        self.push(Effect::Notice(self.event(1073, &[&error]).into()));
         self.dismiss_clients();
     }
 

@@ -28,18 +28,10 @@ impl Engine {
         };
         if let (Some((id, call)), Some(state)) = (&culprit, &self.state) {
             let name = state.resource_name(*id);
-            let text = match has_crashed {
-                true => format!("Resource '{name}' has crashed in {call}, and its Resource Monitor with it."),
-                false => format!(
-                    "A call of resource '{name}' ({call}) did not return in time; its Resource Monitor is ended."
-                ),
-            };
+            let how = if has_crashed { "crashed" } else { "timed out" };
             let (type_name, dll_name) = state.library_of(*id);
             let is_separate = state.resources.get(id).is_none_or(|r| r.config.separate_monitor);
-            let mut notice = self.notice(Level::Error, Component::Rcm, text);
-            notice.with_event(1230, [&name, &type_name, &dll_name, call]);
-            notice.subject = Some(Subject::Resource(name));
-            self.push(Effect::Notice(notice.into()));
+            self.push(Effect::Notice(self.event(1230, &[&name, &type_name, &dll_name, call, how]).into()));
             if !is_separate {
                 // The culprit gets a monitor of its own from now on (reference 1.7).
                 let values = vec![("SeparateMonitor".to_owned(), Some(clusreg::Value::dword(1)))];
@@ -47,13 +39,7 @@ impl Engine {
                 self.requests.add(Command::SetProperties { object, values }, None, None);
             }
         }
-        let mut notice = self.notice(
-            Level::Critical,
-            Component::Rhs,
-            format!("A Resource Monitor ended and will be started again: {text}."),
-        );
-        notice.with_event(1146, []);
-        self.push(Effect::Notice(notice.into()));
+        self.push(Effect::Notice(self.event(1146, &[text]).into()));
         // A device that the dead monitor defended is defended no more.
         let quorum = self.state().quorum.witness.as_ref().map(|w| w.resource);
         if let Some(resource) = quorum.filter(|r| self.executor.monitor_of(*r) == Some(monitor) && is_lost(*r)) {

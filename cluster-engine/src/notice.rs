@@ -1,8 +1,11 @@
 //! Notices: what the engine has to tell people. The engine does not log; it returns these.
 
+use std::borrow::Cow;
+
 use cluster_api::{Guid, Level, Time};
 use serde::{Deserialize, Serialize};
 
+use crate::messages::{self, Message};
 use crate::state::ResourceState;
 
 /// One sentence with names, for the cluster log and the event history.
@@ -18,10 +21,10 @@ pub struct Notice {
     pub component: Component,
     /// The event id of the FailoverClustering source when the real service would write one (data/events.csv).
     pub event: Option<u32>,
-    /// What that event inserts into its sentence, in the order of `cluster_api::codes::events`; the last ones may be missing.
+    /// The insertion parameters of that event; [`Notice::named_parameters`] says which is which.
     pub parameters: Vec<String>,
-    /// What happened.
-    pub text: String,
+    /// What happened, in free words; empty for an event of the engine. Readers use [`Notice::text`].
+    pub words: String,
     /// The object it is about: a group, a resource or a node by its display name.
     pub subject: Option<Subject>,
     /// For a decision: the considerations, one sentence each (candidates and what excluded each).
@@ -100,25 +103,58 @@ impl ArbitrationStep {
 }
 
 impl Notice {
-    /// Makes it a FailoverClustering event, with what is inserted into the sentence of that.
-    pub fn with_event<const N: usize>(&mut self, event: u32, parameters: [&str; N]) -> &mut Notice {
-        self.event = Some(event);
-        self.parameters = parameters.map(str::to_owned).to_vec();
-        debug_assert_eq!(self.odd_event(), None);
-        self
+    /// A local notice in free words.
+    #[must_use]
+    pub fn new(at: Time, level: Level, component: Component, words: String) -> Notice {
+        Notice {
+            place: None,
+            at,
+            level,
+            component,
+            event: None,
+            parameters: Vec::new(),
+            words,
+            subject: None,
+            why: Vec::new(),
+            step: None,
+            change: None,
+        }
     }
 
-    /// Reports an event id or parameters that do not match the event table. Not fatal to a node; the simulator checks
-    /// it.
+    /// A local FailoverClustering event. Its level, component and subject come from the message table.
+    ///
+    /// # Panics
+    /// When the table has no such event.
     #[must_use]
-    pub fn odd_event(&self) -> Option<String> {
-        let event = self.event?;
-        let Some(known) = cluster_api::codes::events::find(event) else {
-            return Some(format!("the table has no event {event}"));
-        };
-        let inserted = self.parameters.len();
-        (!known.takes(inserted))
-            .then(|| format!("event {event} has {inserted} parameters, and the table {:?}", known.parameters))
+    pub fn of_event(at: Time, id: u32, parameters: &[&str]) -> Notice {
+        let message = Message::find(id).expect("each event that we raise has a row in messages.rs");
+        let parameters: Vec<String> = parameters.iter().copied().map(str::to_owned).collect();
+        let plain = Notice::new(at, message.level, message.component, String::new());
+        Notice { event: Some(id), subject: message.subject(&parameters), parameters, ..plain }
+    }
+
+    /// What happened, as a sentence.
+    #[must_use]
+    pub fn text(&self) -> Cow<'_, str> {
+        let Some(id) = self.event.filter(|_| self.words.is_empty()) else { return Cow::Borrowed(&self.words) };
+        let unknown = || format!("Event {id}, which this version cannot describe: {}", self.parameters.join("; "));
+        Cow::Owned(self.sentence().unwrap_or_else(unknown))
+    }
+
+    /// Name and value of each insertion parameter.
+    pub fn named_parameters(&self) -> impl Iterator<Item = (&'static str, &String)> {
+        self.event.into_iter().flat_map(messages::names).zip(&self.parameters)
+    }
+
+    /// Whether the parameters fit the event. A misfit is not fatal to a node; the simulator checks it.
+    #[must_use]
+    pub fn is_well_formed(&self) -> bool {
+        let has_text = !self.words.is_empty() || self.sentence().is_some();
+        has_text && self.named_parameters().count() == self.parameters.len()
+    }
+
+    fn sentence(&self) -> Option<String> {
+        Message::find(self.event?)?.sentence(&self.parameters)
     }
 }
 

@@ -103,12 +103,11 @@ impl Engine {
         }
         let spared = self.executor.going_on(self.state(), &self.licence());
         let ended = match spared.is_empty() {
-            true => "Every resource on this node is terminated.",
-            false => "Resources that may not run in isolation are terminated on this node.",
+            true => "Every resource on this node is terminated",
+            false => "Resources that may not run in isolation are terminated on this node",
         };
-        let text = format!("Quorum was lost: no contact with a majority of the cluster. {ended}");
-        let mut notice = self.notice(Level::Critical, Component::Quorum, text);
-        notice.with_event(1177, []).change = Some(Change::Quorum(false));
+        let mut notice = self.event(1177, &[ended]);
+        notice.change = Some(Change::Quorum(false));
         let span = self.state().config.heartbeat_span;
         notice.why = vec![format!(
             "the last proof of contact is older than {} ms ({span}Delay x {span}Threshold)",
@@ -140,13 +139,7 @@ impl Engine {
         let needed = quorum::needed(&votes);
         let available = part.iter().filter(|id| votes.has_vote(**id)).count();
         let voters: Vec<String> = self.replica.voters().voters.iter().map(|v| state.voter_name(*v)).collect();
-        let text = format!(
-            "The cluster cannot be formed: the newest database is not among the nodes that are here. Votes required: {needed}; \
-             available: {available}; voters: {}.",
-            voters.join(", ")
-        );
-        let mut notice = self.notice(Level::Error, Component::Quorum, text);
-        notice.with_event(5398, [&needed.to_string(), &available.to_string(), &voters.join(", ")]);
+        let mut notice = self.event(5398, &[&needed.to_string(), &available.to_string(), &voters.join(", ")]);
         notice.why = vec![
             "start the other nodes, or repair the network".to_owned(),
             "if they are gone for good: cluster node start NAME --force-quorum".to_owned(),
@@ -212,10 +205,7 @@ impl Engine {
         }
         let by = self.leader().map(|leader| self.state().node_name(leader)).unwrap_or_default();
         let until = self.state().quarantine_left(self.config.node);
-        let text = format!("This node is in quarantine {until}, and will not join until then.");
-        let mut notice = self.notice(Level::Error, Component::Node, text);
-        notice.with_event(1676, [&by, &until]);
-        self.push(Effect::Notice(notice.into()));
+        self.push(Effect::Notice(self.event(1676, &[&by, &until]).into()));
     }
 
     /// Is a life heard that the state shows as a member? If not, there was no cluster a moment ago.

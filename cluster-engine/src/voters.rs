@@ -50,7 +50,14 @@ impl Engine {
         let proposed = self.leading_mut().is_some_and(|leading| leading.change_voters(change).is_ok());
         if proposed {
             self.has_proposed = true;
-            self.note(Level::Debug, Component::Quorum, format!("Change of voters proposed: {change:?}."));
+            let (what, voter) = match change {
+                VoterChange::AddLearner(voter) => ("replicate the log to", voter),
+                VoterChange::Promote(voter) => ("give a vote to", voter),
+                VoterChange::Demote(voter) => ("take the vote from", voter),
+                VoterChange::Remove(voter) => ("stop replicating the log to", voter),
+            };
+            let text = format!("Proposed to {what} {}.", self.state().voter_name(voter));
+            self.note(Level::Debug, Component::Quorum, text);
         }
     }
 

@@ -41,11 +41,9 @@ impl Engine {
         for id in silent.difference(&self.wires.silent).copied().collect::<Vec<_>>() {
             let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(id));
             let Some((_, network)) = self.state().wire_of(id) else { continue };
-            let text = format!(
-                "Cluster network '{network}' is partitioned: '{me}' does not hear '{name}', and both are members."
-            );
-            let mut notice = self.notice(Level::Warning, Component::Node, text);
-            notice.with_event(1129, [&network]).subject = Some(Subject::Node(name));
+            let detail = format!("'{me}' does not hear '{name}', and both are members");
+            let mut notice = self.event(1129, &[&network, &detail]);
+            notice.subject = Some(Subject::Node(name));
             notice.why = vec![format!("no heartbeat for {} ms, and the leader has not removed it", limit.0)];
             self.push(Effect::Notice(notice.into()));
         }
@@ -64,10 +62,6 @@ impl Engine {
             return;
         }
         let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(from));
-        let text = format!("Node '{me}' lost communication with '{name}' for {} ms; it is reestablished.", silence.0);
-        let mut notice = self.notice(Level::Information, Component::Node, text);
-        notice.with_event(1592, [&me, &name]);
-        notice.subject = Some(Subject::Node(name));
-        self.push(Effect::Notice(notice.into()));
+        self.push(Effect::Notice(self.event(1592, &[&me, &name, &silence.0.to_string()]).into()));
     }
 }

@@ -1,10 +1,8 @@
 //! The engine against the reference: ranges of common properties, and events.
 
-use clusreg::{Value, ValueType, VecSet};
+use clusreg::{Value, ValueType};
 use cluster_engine::code;
 use cluster_engine::state::property::{self, Kind, TABLE};
-
-const EVENTS: &str = include_str!("../../docs/reference/data/events.csv");
 
 /// Rows below the header, cut at commas; the columns that matter stand before any that can hold a comma.
 fn rows<'a>(csv: &'a str, header: &str) -> Vec<Vec<&'a str>> {
@@ -61,32 +59,4 @@ fn the_ends_of_every_range() {
             assert!(!is_ok(too_much), "{} takes {too_much}", property.name);
         }
     }
-}
-
-#[test]
-fn every_event_of_the_engine_stands_in_the_reference() {
-    let known: VecSet<u32> = rows(EVENTS, "id,level").iter().filter_map(|row| row[0].parse().ok()).collect();
-    let mut found = VecSet::new();
-    let sources = [
-        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../src"),
-        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../src/state"),
-    ];
-    for folder in sources {
-        for entry in std::fs::read_dir(folder).expect("the sources are here") {
-            let path = entry.expect("a readable folder").path();
-            if path.extension().is_none_or(|e| e != "rs") {
-                continue;
-            }
-            let text = std::fs::read_to_string(&path).expect("a readable file");
-            for mark in ["with_event(", "event = Some("] {
-                for part in text.split(mark).skip(1) {
-                    let digits: String = part.chars().take_while(char::is_ascii_digit).collect();
-                    found.extend(digits.parse::<u32>().ok());
-                }
-            }
-        }
-    }
-    assert!(found.len() >= 8, "only {found:?} were found in the sources");
-    let unknown: Vec<_> = found.difference(&known).collect();
-    assert!(unknown.is_empty(), "{unknown:?} are not in events.csv");
 }

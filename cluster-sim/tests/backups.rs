@@ -40,7 +40,7 @@ fn a_store_that_went_back_is_noticed_and_filled_again() {
     assert!(world.machines[&node].is_put_back, "the others have to notice it");
     pass(&mut world, 10_000);
     let told = |part: &str| {
-        world.seen.iter().any(|seen| matches!(seen, Seen::Notice { notice, .. } if notice.text.contains(part)))
+        world.seen.iter().any(|seen| matches!(seen, Seen::Notice { notice, .. } if notice.text().contains(part)))
     };
     assert!(told("'n2' was rolled back to an earlier state") && told("has seen it at a later log position"));
     let halted = |seen: &Seen| matches!(seen, Seen::Notice { notice, .. } if notice.event == Some(1073));

@@ -87,9 +87,10 @@ pub struct ParameterView {
 
 /// Names and values of what an event inserts into its sentence.
 fn parameters(notice: &Notice) -> Vec<ParameterView> {
-    let names = notice.event.and_then(cluster_api::codes::events::find).map_or(&[][..], |event| event.parameters);
-    let pairs = names.iter().zip(&notice.parameters);
-    pairs.map(|(name, value)| ParameterView { name: (*name).to_owned(), value: value.clone() }).collect()
+    notice
+        .named_parameters()
+        .map(|(name, value)| ParameterView { name: name.to_owned(), value: value.clone() })
+        .collect()
 }
 
 /// What a notice is about.
@@ -114,7 +115,7 @@ impl NoticeView {
             component: notice.component.tag().to_owned(),
             event_id: notice.event,
             parameters: parameters(notice),
-            text: notice.text.clone(),
+            text: notice.text().into_owned(),
             subject: notice.subject.as_ref().map(|s| {
                 let (kind, name) = subject(s);
                 SubjectView { kind: kind.to_owned(), name: name.to_owned() }

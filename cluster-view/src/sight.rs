@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use cluster_engine::call::MonitorKey;
 use cluster_engine::state::ClusterState;
-use cluster_engine::{Millis, NodeId, Time};
+use cluster_engine::{Engine, Millis, NodeId, Time};
 
 /// Everything a view is made from, at one moment.
 #[derive(Clone, Copy)]
@@ -39,6 +39,24 @@ pub struct Vantage {
     pub prevent_quorum: bool,
     /// How often the node's thread was busy for longer than some lengths of time.
     pub busy: Vec<u64>,
+}
+
+impl Vantage {
+    /// Of a node's engine, at that node's time `now`.
+    #[must_use]
+    pub fn of(engine: &Engine, now: Time, busy: Vec<u64>) -> Vantage {
+        let others = engine.state().nodes.keys().copied().filter(|id| *id != engine.config().node);
+        Vantage {
+            now,
+            cluster_time: engine.cluster_time(),
+            quorate: engine.is_quorate(now),
+            leader: engine.leader(),
+            last_heard: others.filter_map(|id| Some((id, engine.last_heard(id)?))).collect(),
+            fence: cluster_engine::membership::fence_length(engine.state().config.detection()),
+            prevent_quorum: engine.config().prevent_quorum,
+            busy,
+        }
+    }
 }
 
 /// What is fixed while a node runs.

@@ -129,11 +129,7 @@ impl ClusterState {
         for victim in victims {
             let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else { continue };
             if self.later.capacity.preempted.insert(victim, id).is_none() {
-                let text = format!(
-                    "Clustered role '{lower}' is taken offline in favour of '{name}', whose priority is higher."
-                );
-                effects.group(Level::Warning, &lower, text).with_event(1251, [&name, &lower]).why =
-                    vec!["the node has too little memory for both".to_owned()];
+                effects.event(1251, &[&name, &lower]).why = vec!["the node has too little memory for both".to_owned()];
             }
             effects.touch(victim);
         }

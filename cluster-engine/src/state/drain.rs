@@ -127,8 +127,7 @@ impl ClusterState {
 
     fn tell_stays(&self, group: Guid, reason: &str, why: Vec<String>, effects: &mut Effects) {
         let Some(name) = self.groups.get(&group).map(|group| &group.config.name) else { return };
-        let text = format!("Moving role '{name}' away for the drain failed: {reason}.");
-        effects.group(Level::Error, name, text).with_event(1137, [name, reason]).why = why;
+        effects.event(1137, &[name, reason]).why = why;
     }
 
     /// A resource was asked whether its group may be drained.
@@ -189,8 +188,7 @@ impl ClusterState {
             effects.node(Level::Information, Component::Rcm, &name, format!("Node '{name}' is drained."));
             DrainStatus::Completed
         } else {
-            let text = format!("The drain of node '{name}' failed; still there: {}.", left.join(", "));
-            effects.node(Level::Error, Component::Rcm, &name, text).with_event(1677, [&name]);
+            effects.event(1677, &[&name, &left.join(", ")]);
             DrainStatus::Failed
         };
         if let Some(node) = self.nodes.get_mut(&id) {

@@ -29,7 +29,7 @@ impl Effects {
         self.touched.insert(group);
     }
 
-    /// Adds a notice; returns it so that an event id or considerations can be added.
+    /// Adds a notice; returns it so that considerations can be added.
     pub(super) fn tell(
         &mut self,
         level: Level,
@@ -37,20 +37,17 @@ impl Effects {
         subject: Option<Subject>,
         text: impl Into<String>,
     ) -> &mut Notice {
+        self.add(Notice { subject, ..Notice::new(self.at, level, component, text.into()) })
+    }
+
+    /// Raises an event of the message table.
+    pub(super) fn event(&mut self, id: u32, parameters: &[&str]) -> &mut Notice {
+        self.add(Notice::of_event(self.at, id, parameters))
+    }
+
+    fn add(&mut self, notice: Notice) -> &mut Notice {
         let number = u32::try_from(self.notices.len()).unwrap_or(u32::MAX);
-        self.notices.push(Notice {
-            place: Some(LogPlace { index: self.index, number }),
-            at: self.at,
-            level,
-            component,
-            event: None,
-            parameters: Vec::new(),
-            text: text.into(),
-            subject,
-            why: Vec::new(),
-            step: None,
-            change: None,
-        });
+        self.notices.push(Notice { place: Some(LogPlace { index: self.index, number }), ..notice });
         let last = self.notices.len() - 1;
         &mut self.notices[last]
     }

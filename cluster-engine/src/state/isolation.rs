@@ -68,11 +68,9 @@ impl ClusterState {
             return;
         }
         let node = self.node_name(id);
-        let text = format!("Cluster node '{node}' has entered the isolated state.");
-        effects.node(Level::Warning, Component::Rgp, &node, text).with_event(1673, [&node]).why =
+        effects.event(1673, &[&node]).why =
             vec!["ResiliencyLevel is 2, and it runs groups that may go on for a while".to_owned()];
-        let text = format!("Groups on node '{node}' are unmonitored: {}.", names.join(", "));
-        effects.node(Level::Warning, Component::Rcm, &node, text).with_event(1681, [&node, &names.join(", ")]);
+        effects.event(1681, &[&node, &names.join(", ")]);
     }
 
     /// Nothing else of the node can be running; the time of what goes on counts from here.
@@ -100,9 +98,7 @@ impl ClusterState {
 
     pub(super) fn leave_isolation(&mut self, id: NodeId, effects: &mut Effects) {
         if self.later.isolated.remove(&id).is_some() {
-            let node = self.node_name(id);
-            let text = format!("Cluster node '{node}' has left the isolated state.");
-            effects.node(Level::Information, Component::Rgp, &node, text).with_event(1680, [&node]);
+            effects.event(1680, &[&self.node_name(id)]);
         }
     }
 
@@ -127,8 +123,7 @@ impl ClusterState {
         }
         let stayed = self.groups.values().filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
         let names: Vec<String> = stayed.map(|g| format!("'{}'", g.config.name)).collect();
-        let text = format!("Node '{name}' is back, and these groups are monitored again: {}.", names.join(", "));
-        effects.node(Level::Information, Component::Rcm, &name, text).with_event(1682, [&name, &names.join(", ")]);
+        effects.event(1682, &[&name, &names.join(", ")]);
         Ok(Answer::Done)
     }
 }

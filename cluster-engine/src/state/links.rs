@@ -152,40 +152,26 @@ impl ClusterState {
 }
 
 fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceState, effects: &mut Effects) {
-    let (level, what) = match state {
-        InterfaceState::Unavailable => (Level::Information, "is not used"),
-        InterfaceState::Failed => (Level::Error, "has failed: no other node hears it there"),
-        InterfaceState::Unreachable => (Level::Warning, "is not heard by at least one other node"),
-        InterfaceState::Up => (Level::Information, "is up"),
+    let mut tell = |what: &str| {
+        let text = format!("Interface '{interface}' of node '{node}' on network '{network}' {what}.");
+        effects.node(Level::Information, Component::Rgp, node, text);
     };
-    let text = format!("Interface '{interface}' of node '{node}' on network '{network}' {what}.");
-    let notice = effects.node(level, Component::Rgp, node, text);
     match state {
+        InterfaceState::Unavailable => tell("is not used"),
+        InterfaceState::Up => tell("is up"),
         InterfaceState::Failed => {
-            notice.with_event(1127, [interface, node, network]);
+            effects.event(1127, &[interface, node, network]).why = vec!["no other node hears it there".to_owned()]
         }
-        InterfaceState::Unreachable => {
-            notice.with_event(1125, [interface, node, network]);
-        }
-        InterfaceState::Unavailable | InterfaceState::Up => {}
+        InterfaceState::Unreachable => _ = effects.event(1125, &[interface, node, network]),
     }
 }
 
 fn tell_network(name: &str, state: NetworkState, effects: &mut Effects) {
-    let (level, what) = match state {
-        NetworkState::Unavailable => (Level::Information, "is not used"),
-        NetworkState::Down => (Level::Error, "is down: no two nodes hear each other there"),
-        NetworkState::Partitioned => (Level::Error, "is partitioned: some nodes do not hear each other there"),
-        NetworkState::Up => (Level::Information, "is up"),
-    };
-    let notice = effects.tell(level, Component::Rgp, None, format!("Network '{name}' {what}."));
+    let text = |what: &str| format!("Network '{name}' {what}.");
     match state {
-        NetworkState::Down => {
-            notice.with_event(1130, [name]);
-        }
-        NetworkState::Partitioned => {
-            notice.with_event(1129, [name]);
-        }
-        NetworkState::Unavailable | NetworkState::Up => {}
-    }
+        NetworkState::Unavailable => effects.tell(Level::Information, Component::Rgp, None, text("is not used")),
+        NetworkState::Up => effects.tell(Level::Information, Component::Rgp, None, text("is up")),
+        NetworkState::Down => effects.event(1130, &[name]),
+        NetworkState::Partitioned => effects.event(1129, &[name, "some nodes do not hear each other there"]),
+    };
 }

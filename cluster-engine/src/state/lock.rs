@@ -55,10 +55,8 @@ impl ClusterState {
         self.refuse_to_move(command)?;
         let Some(locked) = self.locked_against(command) else { return Ok(()) };
         let name = locked.config.name.clone();
-        let text = format!("Resource '{name}' is locked by its library; the request is refused.");
         let role = self.groups.get(&locked.group).map(|group| group.config.name.clone()).unwrap_or_default();
-        let type_name = locked.config.type_name.clone();
-        effects.resource(Level::Warning, &name, text).with_event(1071, [&name, &role, &type_name]);
+        effects.event(1071, &[&name, &role, &locked.config.type_name]);
         let text = format!("Resource '{name}' is locked by its library. Wait until it is done, or ignore the lock.");
         Err(Refusal::new(code::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text).fact("Resource", &name))
     }

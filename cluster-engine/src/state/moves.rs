@@ -147,8 +147,7 @@ impl ClusterState {
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = None;
                     }
-                    let text = format!("Group '{name}' stays where it is: '{to_name}' can no longer take it.");
-                    effects.group(Level::Warning, &name, text).with_event(1155, [&name]).why = why;
+                    effects.event(1155, &[&name, &to_name]).why = why;
                     effects.touch(id);
                 }
             }

@@ -114,10 +114,7 @@ impl ClusterState {
         }
         let name = node.config.name.clone();
         if node.quarantined_until.is_some() {
-            let text = format!(
-                "Node '{name}' is in quarantine and may not join (cluster node start {name} --clear-quarantine)."
-            );
-            effects.node(Level::Warning, Component::Node, &name, text.clone()).with_event(1675, [&name]);
+            let text = effects.event(1675, &[&name]).text().into_owned();
             return Err(Refusal::new(code::ERROR_CLUSTER_NODE_QUARANTINED, text).fact("Node", &name));
         }
         if node.config.address != address {
@@ -191,8 +188,7 @@ impl ClusterState {
         self.later.leaving_until.remove(&id);
         let name = node.config.name.clone();
         if was_member {
-            let text = format!("Cluster node '{name}' was removed from the active failover cluster membership.");
-            let notice = effects.node(Level::Critical, Component::Rgp, &name, text).with_event(1135, [&name]);
+            let notice = effects.event(1135, &[&name]);
             notice.change = Some(Change::Member(false));
             notice.why = vec![
                 format!(
@@ -202,11 +198,7 @@ impl ClusterState {
                 "its groups move when it is certain that it has stopped them itself (fence delay)".to_owned(),
             ];
             if let Some((interface, network)) = self.wire_of(id) {
-                let text =
-                    format!("Cluster network interface '{interface}' of node '{name}' on network '{network}' failed.");
-                effects
-                    .node(Level::Error, Component::Node, &name, text)
-                    .with_event(1127, [&interface, &name, &network]);
+                effects.event(1127, &[&interface, &name, &network]);
             }
             self.isolate(id, effects);
             self.count_departure(id, effects);

@@ -33,12 +33,8 @@ impl ClusterState {
         let can_start = lacks.is_none() && self.can_start_on_owner(group);
         let (group_id, at) = (group.id, effects.at);
         let type_name = &resource.config.type_name;
-        let text = format!(
-            "Cluster resource '{name}' of type '{type_name}' in clustered role '{group_name}' failed: {cause}."
-        );
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
-        let parameters = [name.as_str(), &group_name, type_name, &cause.to_string(), &code];
-        effects.resource(Level::Error, &name, text).with_event(1069, parameters);
+        effects.event(1069, &[&name, &group_name, type_name, &cause.to_string(), &code]);
         if let Some((event, text, facts)) = named_event::find(&cause, &name) {
             let notice = effects.resource(Level::Error, &name, text);
             (notice.event, notice.parameters) = (Some(event), facts);
@@ -97,34 +93,15 @@ impl ClusterState {
             ) {
                 Failover::Moving => {
                     if self.quorum.witness.as_ref().is_some_and(|witness| witness.resource == id) {
-                        let text = format!("There is a problem with the witness '{name}'; another node is to host it.");
-                        effects.resource(Level::Warning, &name, text).with_event(1558, []);
+                        effects.event(1558, &[&name]);
                     }
                     return;
                 }
-                Failover::Refused(why) => {
-                    effects
-                        .group(
-                            Level::Error,
-                            &group_name,
-                            format!(
-                                "Clustered role '{group_name}' is left failed on its present node: no further failover."
-                            ),
-                        )
-                        .with_event(1254, [&group_name])
-                        .why = why;
-                }
+                Failover::Refused(why) => effects.event(1254, &[&group_name]).why = why,
             }
         }
         self.arm_retry(id, effects);
-        effects
-            .group(
-                Level::Error,
-                &group_name,
-                format!("Clustered role '{group_name}' could not be brought completely online."),
-            )
-            .with_event(1205, [&group_name])
-            .why = vec![count_text, why_not_here];
+        effects.event(1205, &[&group_name]).why = vec![count_text, why_not_here];
     }
 
     /// The application inside a resource has failed, say that of a virtual machine. The resource itself runs, and
@@ -143,8 +120,7 @@ impl ClusterState {
             return Ok(Answer::Done);
         }
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
-        let text = format!("The application inside '{name}' in clustered role '{group_name}' has failed, code {code}.");
-        effects.resource(Level::Error, &name, text).with_event(1250, [&name, &group_name]).why =
+        effects.event(1250, &[&name, &group_name, &code.to_string()]).why =
             vec![format!("EmbeddedFailureAction is {action}")];
         if action == LOG_INSIDE {
             self.later.failed_inside.insert(id);

@@ -49,7 +49,7 @@ fn delays_go_on_when_cluster_time_is_corrected() {
     cluster.told.clear();
     cluster.must(Command::Registry { batch: Batch::at("").create_key("After") });
     assert_eq!((cluster.state.at, waits(&cluster)), (cluster.now, before));
-    let texts: Vec<&str> = cluster.told.iter().map(|notice| notice.text.as_str()).collect();
+    let texts: Vec<&str> = cluster.told.iter().map(|notice| notice.words.as_str()).collect();
     assert_eq!(texts, ["Cluster time was 31535996 s ahead of the clocks of the nodes and has been corrected."]);
     let written = cluster.state.hive.key("After").expect("there").last_write().unix_ms();
     assert_eq!(Time(written), cluster.now);

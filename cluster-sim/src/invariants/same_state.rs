@@ -23,7 +23,8 @@ impl SameState {
             let lineage = look.world.machines.get(node).map(|m| m.lineage).unwrap_or_default();
             let before = self.told.entry((lineage, place)).or_insert_with(|| Arc::clone(notice));
             if before != notice {
-                let what = format!("node {node} tells {:?} at {place:?}, another told {:?}", notice.text, before.text);
+                let what =
+                    format!("node {node} tells {:?} at {place:?}, another told {:?}", notice.text(), before.text());
                 return Err(Broken::new("same_state", what));
             }
         }

@@ -43,11 +43,11 @@ impl ThresholdKept {
             self.told.insert(lineage, place);
             let Some(state) = look.world.state_of(*node) else { continue };
             match subject {
-                Subject::Resource(name) if notice.text.contains("will be restarted in") => {
+                Subject::Resource(name) if notice.words.contains("will be restarted in") => {
                     self.restarted(lineage, name, state, look.world.now)?;
                 }
                 Subject::Group(name)
-                    if notice.text.contains("moving group") && notice.text.contains("Type::Failure") =>
+                    if notice.words.contains("moving group") && notice.words.contains("Type::Failure") =>
                 {
                     self.failed_over(lineage, name, state, look.world.now)?;
                 }

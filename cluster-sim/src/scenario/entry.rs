@@ -64,7 +64,7 @@ impl Told {
             teller: notice.place.is_none().then(|| node.to_owned()),
             about,
             step: notice.step,
-            text: notice.text.clone(),
+            text: notice.text().into_owned(),
         }
     }
 

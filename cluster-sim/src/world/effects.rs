@@ -83,7 +83,7 @@ impl World {
             Effect::WitnessEnd => self.witness_end(id),
             Effect::Rejoin { lineage, via } => self.rejoin(id, lineage, via),
             Effect::Notice(notice) => {
-                assert_eq!(notice.odd_event(), None, "{}", notice.text);
+                assert!(notice.is_well_formed(), "{notice:?}");
                 self.seen.push(Seen::Notice { node: id, notice });
             }
             // Simulated resources take no control codes.

@@ -122,19 +122,8 @@ impl World {
     fn say(&mut self, node: NodeId, resource: Guid, text: &str) {
         let Some(machine) = self.machines.get(&node) else { return };
         let name = self.state_of(node).map_or_else(|| resource.to_string(), |s| s.resource_name(resource));
-        let notice = Notice {
-            place: None,
-            at: machine.clock(self.now),
-            level: Level::Information,
-            component: Component::Res,
-            event: None,
-            parameters: Vec::new(),
-            text: format!("{name}: {text}"),
-            subject: Some(Subject::Resource(name)),
-            why: Vec::new(),
-            step: Some(ArbitrationStep::Said),
-            change: None,
-        };
+        let line = Notice::new(machine.clock(self.now), Level::Information, Component::Res, format!("{name}: {text}"));
+        let notice = Notice { subject: Some(Subject::Resource(name)), step: Some(ArbitrationStep::Said), ..line };
         self.seen.push(Seen::Notice { node, notice: notice.into() });
     }
 

@@ -49,7 +49,7 @@ pub(super) async fn log(session: &Session, log: &Log) -> Result<(), Trouble> {
 pub(super) async fn events(session: &Session, which: &Events) -> Result<(), Trouble> {
     let ask = Ask::new(Method::GET, ["events"])
         .query("limit", which.limit)
-        .maybe("level", which.level.as_deref())
+        .query("level", &which.level)
         .maybe("subject", which.subject.as_deref());
     let answer = session.client.ask(ask).await?;
     let notices: Vec<NoticeView> = session.read(&answer)?;
@@ -95,7 +95,7 @@ async fn listen(session: &Session, which: &Events, place: &mut Option<String>) -
 }
 
 fn fits(which: &Events, notice: &NoticeView) -> bool {
-    let least = which.level.as_deref().and_then(level_of_word);
+    let least = level_of_word(&which.level);
     let is_grave = least.is_none_or(|least| level_of_word(&notice.level).is_none_or(|level| level >= least));
     let subject = notice.subject.as_ref().map(|s| s.name.as_str());
     is_grave

@@ -68,17 +68,17 @@ pub(super) async fn run(session: &Session, verb: Lab) -> Result<(), Trouble> {
             session.print(&answer, || Ok(show(&answer)))
         }
         Lab::Kill { nodes } => kill(session, &nodes).await,
-        Lab::Pause(node) => on_node(session, &node.name, "pause").await,
-        Lab::Continue(node) => on_node(session, &node.name, "continue").await,
+        Lab::Pause(node) => on_node(session, &node.name, "pause", "Froze").await,
+        Lab::Continue(node) => on_node(session, &node.name, "continue", "Resumed").await,
         Lab::Start { nodes, rebuild } => {
             for name in &nodes {
                 let ask = Ask::new(Method::POST, ["lab", "nodes", name, "start"]);
                 let ask = if rebuild { ask.json(json!({ "Rebuild": true })) } else { ask };
-                act(session, ask, &format!("{name}: {}.", if rebuild { "rebuilt" } else { "start" })).await?;
+                act(session, ask, &format!("{} {name}.", if rebuild { "Rebuilt" } else { "Started" })).await?;
             }
             Ok(())
         }
-        Lab::Stop(node) => on_node(session, &node.name, "stop").await,
+        Lab::Stop(node) => on_node(session, &node.name, "stop", "Stopping").await,
         Lab::Cut { from, to, one_way, network } => link(session, &from, &to, true, !one_way, network).await,
         Lab::CutStorage(node) => storage(session, &node.name, true).await,
         Lab::MendStorage(node) => storage(session, &node.name, false).await,
@@ -92,11 +92,12 @@ async fn kill(session: &Session, nodes: &[String]) -> Result<(), Trouble> {
     let all = nodes.iter().map(|node| session.client.ask(Ask::new(Method::POST, ["lab", "nodes", node, "kill"])));
     let answers = join_all(all).await.into_iter().collect::<Result<Vec<Value>, Trouble>>()?;
     let answer = if let [one] = answers.as_slice() { one.clone() } else { Value::Array(answers) };
-    session.print(&answer, || Ok(format!("{}: kill.\n", nodes.join(", "))))
+    session
+        .print(&answer, || Ok(format!("Killed {}. To undo: cluster lab start {}\n", nodes.join(", "), nodes.join(" "))))
 }
 
-async fn on_node(session: &Session, node: &str, what: &str) -> Result<(), Trouble> {
-    act(session, Ask::new(Method::POST, ["lab", "nodes", node, what]), &format!("{node}: {what}.")).await
+async fn on_node(session: &Session, node: &str, what: &str, done: &str) -> Result<(), Trouble> {
+    act(session, Ask::new(Method::POST, ["lab", "nodes", node, what]), &format!("{done} {node}.")).await
 }
 
 async fn link(
@@ -109,15 +110,15 @@ async fn link(
 ) -> Result<(), Trouble> {
     let body = json!({ "From": from, "To": to, "Cut": cut, "BothWays": both_ways, "Network": network });
     let on = network.map(|on| format!(" on network {on}")).unwrap_or_default();
-    let what = format!("{}{on}", if cut { "cut" } else { "whole" });
+    let what = format!("{}{on}", if cut { "cut" } else { "restored" });
     let arrow = if both_ways { "<->" } else { "->" };
     act(session, Ask::new(Method::PUT, ["lab", "links"]).json(body), &format!("{from} {arrow} {to}: {what}.")).await
 }
 
 async fn storage(session: &Session, node: &str, cut: bool) -> Result<(), Trouble> {
     let body = json!({ "Node": node, "Cut": cut });
-    let what = if cut { "cut" } else { "whole" };
-    act(session, Ask::new(Method::PUT, ["lab", "storage"]).json(body), &format!("storage path of {node}: {what}."))
+    let what = if cut { "cut" } else { "restored" };
+    act(session, Ask::new(Method::PUT, ["lab", "storage"]).json(body), &format!("Storage path of {node}: {what}."))
         .await
 }
 

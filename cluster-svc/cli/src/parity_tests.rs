@@ -135,7 +135,7 @@ fn in_a_cell(text: &str) -> String {
     text.replace('|', "\\|")
 }
 
-/// Finds `with_event(ID` of the engine, and `(event ID` in the words of libraries.
+/// Finds `event(ID` of the engine, and `(event ID` in the words of libraries.
 fn look(folder: &Path, name: &str, places: &mut VecMap<u32, String>) {
     let mut entries: Vec<_> = std::fs::read_dir(folder).expect("a folder of the project").flatten().collect();
     entries.sort_by_key(std::fs::DirEntry::file_name);
@@ -151,7 +151,7 @@ fn look(folder: &Path, name: &str, places: &mut VecMap<u32, String>) {
         let source = std::fs::read_to_string(entry.path()).expect("a source file");
         let code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
         for line in code.take_while(|line| !line.contains("mod tests {")) {
-            for mark in ["with_event(", "(event ", "explain(\""] {
+            for mark in ["event(", "of_event(now, ", "(event ", "explain(\""] {
                 for rest in line.split(mark).skip(1) {
                     let digits = rest.trim_start_matches(|sign: char| mark == "explain(\"" && !sign.is_ascii_digit());
                     let id: String = digits.chars().take_while(char::is_ascii_digit).collect();

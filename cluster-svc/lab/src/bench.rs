@@ -178,17 +178,9 @@ impl Bench {
 
     fn tell_as(&self, level: Level, text: String, node: Option<&str>, change: Option<Change>) {
         let notice = Notice {
-            place: None,
-            at: self.clock.now(),
-            level,
-            component: Component::Cs,
-            event: None,
-            parameters: Vec::new(),
-            text: format!("Lab: {text}"),
             subject: node.map(|name| Subject::Node(name.to_owned())),
-            why: Vec::new(),
-            step: None,
             change,
+            ..Notice::new(self.clock.now(), level, Component::Cs, format!("Lab: {text}"))
         };
         let view = Arc::new(NoticeView::of(&notice, "lab"));
         {

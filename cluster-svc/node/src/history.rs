@@ -110,19 +110,7 @@ mod tests {
     use cluster_engine::{Component, Level};
 
     fn notice(text: &str) -> Notice {
-        Notice {
-            place: None,
-            at: Time(1),
-            level: Level::Information,
-            component: Component::Cs,
-            event: None,
-            parameters: Vec::new(),
-            text: text.into(),
-            subject: None,
-            why: Vec::new(),
-            step: None,
-            change: None,
-        }
+        Notice::new(Time(1), Level::Information, Component::Cs, text.into())
     }
 
     #[test]
@@ -158,7 +146,7 @@ mod tests {
             remembered.iter().for_each(|notice| history.tell(notice.clone()));
         }
         history.tell(notice("of this node"));
-        let told: Vec<String> = history.read(None, 9).iter().map(|(_, notice)| notice.text.clone()).collect();
+        let told: Vec<String> = history.read(None, 9).iter().map(|(_, notice)| notice.text().into_owned()).collect();
         assert_eq!(told, [remembered[0].text.as_str(), "of this node"]);
     }
 }

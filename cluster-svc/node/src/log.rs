@@ -153,7 +153,7 @@ impl LogWriter {
             text,
         };
         let event = notice.event.map(|id| format!(" (event {id})")).unwrap_or_default();
-        self.write(line(format!("{}{event}", notice.text)));
+        self.write(line(format!("{}{event}", notice.text())));
         for reason in &notice.why {
             self.write(line(format!("... {reason}")));
         }

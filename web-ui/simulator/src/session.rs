@@ -263,17 +263,9 @@ impl Session {
         self.listen();
         let StepKind::Act(act) = &step.kind else { return };
         let notice = |subject: Option<String>, now: Option<Processes>| Notice {
-            place: None,
-            at: self.world_now(),
-            level: Level::Information,
-            component: Component::Cs,
-            event: None,
-            parameters: Vec::new(),
-            text: step.text.clone(),
             subject: subject.map(Subject::Node),
-            why: Vec::new(),
-            step: None,
             change: now.map(Change::Processes),
+            ..Notice::new(self.world_now(), Level::Information, Component::Cs, step.text.clone())
         };
         let told = match act {
             Act::Fault(Fault::Service { what, nodes }) => {

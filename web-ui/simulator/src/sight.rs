@@ -35,18 +35,7 @@ impl Session {
         let world = self.stage.sight()?;
         let machine = &world.machines[&world.spokesman()?];
         let engine = machine.engine.as_ref()?;
-        let (state, now) = (engine.state(), machine.clock(world.now));
-        let others = state.nodes.keys().copied().filter(|id| *id != machine.id);
-        let vantage = Vantage {
-            now,
-            cluster_time: engine.cluster_time(),
-            quorate: engine.is_quorate(now),
-            leader: engine.leader(),
-            last_heard: others.filter_map(|id| Some((id, engine.last_heard(id)?))).collect(),
-            fence: cluster_engine::membership::fence_length(state.config.detection()),
-            prevent_quorum: engine.config().prevent_quorum,
-            busy: Vec::new(),
-        };
+        let (state, vantage) = (engine.state(), Vantage::of(engine, machine.clock(world.now), Vec::new()));
         let facts = Facts { node: machine.id, name: machine.name.clone(), log_path: PathBuf::new(), lab: true };
         Some(look(Sight { state, vantage: &vantage, facts: &facts, peers: &BTreeMap::new() }))
     }

@@ -392,9 +392,9 @@ pub struct Events {
     /// At most this many of the latest events
     #[arg(long, default_value_t = 50)]
     pub limit: u32,
-    /// At least of this level
-    #[arg(long)]
-    pub level: Option<String>,
+    /// The lowest level shown: Debug, Information, Warning, Error or Critical
+    #[arg(long, default_value = "Information")]
+    pub level: String,
     /// Only about this object
     #[arg(long, value_name = "NAME")]
     pub subject: Option<String>,

@@ -17,25 +17,10 @@ use resmon::protocol::LibraryVersion;
 
 impl Backend for NodeHandle {
     fn look(&self) -> Later<'_, Result<Look, Gone>> {
-        let (me, busy) = (self.facts().node, self.pulse().longer());
-        Box::pin(async move {
-            let asked = self.read(move |engine, now| {
-                let state = engine.snapshot();
-                let others = state.nodes.keys().copied().filter(|id| *id != me);
-                let vantage = Vantage {
-                    now,
-                    cluster_time: engine.cluster_time(),
-                    quorate: engine.is_quorate(now),
-                    leader: engine.leader(),
-                    last_heard: others.filter_map(|id| Some((id, engine.last_heard(id)?))).collect(),
-                    fence: cluster_engine::membership::fence_length(state.config.detection()),
-                    prevent_quorum: engine.config().prevent_quorum,
-                    busy: busy.to_vec(),
-                };
-                Look { state, vantage }
-            });
-            asked.await
-        })
+        let busy = self.pulse().longer().to_vec();
+        Box::pin(
+            self.read(move |engine, now| Look { state: engine.snapshot(), vantage: Vantage::of(engine, now, busy) }),
+        )
     }
 
     fn catch_up(&self) -> Later<'_, bool> {

@@ -73,17 +73,9 @@ impl Node {
             return None;
         }
         Some(Notice {
-            place: None,
-            at: self.parts.clock.shown(),
-            level,
-            component: Component::Res,
-            event: None,
-            parameters: Vec::new(),
-            text: text.to_owned(),
             subject: Some(Subject::Resource(self.name_of(resource))),
-            why: Vec::new(),
             step: Some(ArbitrationStep::Said),
-            change: None,
+            ..Notice::new(self.parts.clock.shown(), level, Component::Res, text.to_owned())
         })
     }
 
@@ -135,21 +127,8 @@ impl Node {
         self.told_expelled = true;
         let name = self.parts.facts.name.clone();
         let cluster = self.parts.engine.state().config.name.clone();
-        let mut notice = Notice {
-            place: None,
-            at: self.parts.clock.shown(),
-            level: Level::Error,
-            component: Component::Node,
-            event: None,
-            parameters: Vec::new(),
-            text: format!("This node is no longer a member of its cluster: {reason}."),
-            subject: Some(Subject::Node(name.clone())),
-            why: Vec::new(),
-            step: None,
-            change: None,
-        };
-        notice.with_event(1093, [&name, &cluster]);
-        self.tell(notice.into());
+        let now = self.parts.clock.shown();
+        self.tell(Notice::of_event(now, 1093, &[&name, &cluster, &reason]).into());
         self.bump();
     }
 }
