@@ -6,36 +6,36 @@ use serde::{Deserialize, Serialize};
 
 use super::{GroupView, NodeView, QuorumView, ResourceView, Sight};
 
-/// The answer to an accepted change.
+/// Response to an accepted change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Accepted {
-    /// True, unless it was only tried (`dry_run`).
+    /// True unless `dry_run` was set.
     pub accepted: bool,
-    /// It still runs: the object has not come to rest.
+    /// Still in progress: the object has not settled.
     pub pending: bool,
     /// The answering node has applied everything up to this index, this change included.
     pub applied: u64,
-    /// `?wait=` was over before the object had come to rest.
+    /// `?wait=` expired before the object settled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed_out: bool,
-    /// Something that is worth knowing.
+    /// Additional information.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
-    /// What was made: its id.
+    /// Id of the new object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
-    /// The node as it is now, when the change was to a node.
+    /// The node's current state, if a node was changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeView>,
-    /// The group as it is now, when the change was to a group.
+    /// The group's current state, if a group was changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<GroupView>,
-    /// The resource as it is now, when the change was to a resource.
+    /// The resource's current state, if a resource was changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<ResourceView>,
-    /// Quorum as it is now, when the change was to how votes are counted.
+    /// The current quorum state, if its settings were changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<QuorumView>,
     /// What an import did, or would do.
@@ -48,24 +48,24 @@ pub struct Accepted {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ImportView {
-    /// How many objects and keys were made.
+    /// Number of objects and keys created.
     pub created: usize,
-    /// How many objects and keys were changed.
+    /// Number of objects and keys changed.
     pub changed: usize,
-    /// How often something was left out.
+    /// Number of items skipped.
     pub left_out: usize,
-    /// One by one; of a very long list the first.
+    /// Per-item results; truncated if very long.
     pub rows: Vec<ImportRowView>,
 }
 
-/// What became of one object or key of an import.
+/// The import result for one object or key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ImportRowView {
     /// `Created`, `Changed` or `LeftOut`.
     pub outcome: String,
-    /// Which one: `group 'Web'`.
+    /// E.g. `group 'Web'`.
     pub object: String,
     /// What differs, or why it was left out.
     pub detail: String,

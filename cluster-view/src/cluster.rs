@@ -21,17 +21,17 @@ pub struct ClusterView {
     pub name: String,
     /// Id of the cluster.
     pub id: String,
-    /// The node that gives this answer.
+    /// The responding node.
     pub answered_by: String,
-    /// The node that leads, as far as this one knows.
+    /// The leader, as far as this node knows.
     pub leader: Option<String>,
     /// This node is in contact with a majority of votes.
     pub quorate: bool,
-    /// What is told may be out of date, because this node is not in contact with a majority.
+    /// The response may be out of date, because this node is not in contact with a majority.
     pub stale: bool,
     /// Index of the last change that this node has applied.
     pub applied: u64,
-    /// Now, by the clock of this node.
+    /// Current time on this node.
     pub time: String,
     /// The incarnation of this node's service: different at each start.
     pub incarnation: u64,
@@ -39,15 +39,15 @@ pub struct ClusterView {
     pub quorum_type: String,
     /// The witness, if there is one.
     pub quorum_resource: Option<String>,
-    /// How long a silent node is believed to be alive, ms.
+    /// How long a silent node is presumed alive, ms.
     pub detection_ms: u64,
     /// How long after that its groups wait before they start elsewhere, ms.
     pub fence_ms: u64,
-    /// The nodes run in a lab, where faults can be made.
+    /// The nodes run in a lab, with fault injection.
     pub lab: bool,
     /// Version of the service.
     pub version: String,
-    /// What the programs of all nodes have to know (ClusterUpgradeVersion).
+    /// The level that every node must support (ClusterUpgradeVersion).
     pub functional_level: u32,
     /// Common properties that are set.
     pub properties: BTreeMap<String, Value>,
@@ -95,8 +95,8 @@ pub struct NetworkView {
     pub name: String,
     /// Its id.
     pub id: String,
-    /// Of several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, as the heartbeats on it say. Of a single one: `Up` when
-    /// every node that is up was heard within the detection time, else `Partitioned`; `Down` with no node up.
+    /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats. With one: `Up` if
+    /// every node that is up was heard from within the detection time, else `Partitioned`; `Down` if no node is up.
     pub state: String,
     /// Property Role: 0 none, 1 cluster, 2 clients, 3 both.
     pub role: u32,
@@ -133,13 +133,13 @@ pub struct InterfaceView {
     pub name: String,
     /// Its id.
     pub id: String,
-    /// Whose it is.
+    /// Its node.
     pub node: String,
     /// The network it is on.
     pub network: String,
     /// Its address.
     pub address: String,
-    /// `Up` while its node is, and heard there; else `Failed`, or `Unreachable` when it may be the fault of another one.
+    /// `Up` if its node is up and heard on it; else `Failed`, or `Unreachable` if the fault may be elsewhere.
     pub state: String,
 }
 
@@ -203,7 +203,7 @@ fn network_state(sight: Sight<'_>, network: &Object) -> &'static str {
 pub struct NameView {
     /// The name.
     pub name: String,
-    /// The addresses behind it: those of the IP Address resources that the Network Name depends on; of a Distributed Network Name
+    /// For a Network Name, the addresses of the IP Address resources it depends on; for a Distributed Network Name,
     /// those of the nodes that are up.
     pub addresses: Vec<String>,
     /// Where it is served.

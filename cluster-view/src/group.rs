@@ -20,9 +20,9 @@ pub struct GroupView {
     pub state: String,
     /// The node that owns it.
     pub owner_node: String,
-    /// Number of its type: 1 is the core group, 9999 an ordinary one.
+    /// The group type: 1 is the core group, 9999 an ordinary one.
     pub group_type: u32,
-    /// 1: it is wanted online.
+    /// 1: should be online.
     pub persistent_state: u32,
     /// Node names, the most preferred first.
     pub preferred_owners: Vec<String>,
@@ -32,9 +32,9 @@ pub struct GroupView {
     pub group_set: Option<String>,
     /// The move under way.
     pub moving: Option<MovingView>,
-    /// What cannot be told by the state alone, in a few words.
+    /// Brief details that the state alone does not show.
     pub status_information: String,
-    /// Names of its resources, by name.
+    /// Names of its resources, sorted.
     pub resources: Vec<String>,
     /// It is the core group.
     pub core: bool,
@@ -134,11 +134,11 @@ fn move_word(kind: MoveKind) -> &'static str {
 pub struct PlacementView {
     /// The node; null when there is none.
     pub chosen: Option<String>,
-    /// Every node but the present owner, in the order of preference.
+    /// All nodes except the current owner, in order of preference.
     pub candidates: Vec<CandidateView>,
 }
 
-/// What was thought of one node.
+/// The assessment of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]

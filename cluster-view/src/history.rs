@@ -14,47 +14,47 @@ use super::{ClusterView, GroupView, NodeView, QuorumView, ResourceView, Sight};
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct NoticeView {
-    /// Place in the replicated log, `<index>.<number>`, the same on every node; null for what only one node saw.
+    /// Replicated log position, `<index>.<number>`, the same on every node; null for node-local notices.
     pub id: Option<String>,
     /// When.
     pub time: String,
     /// `Debug`, `Information`, `Warning`, `Error` or `Critical`.
     pub level: String,
-    /// Which part of the service speaks, as in the cluster log.
+    /// The reporting component, as in the cluster log.
     pub component: String,
     /// The event id that the real service would write.
     pub event_id: Option<u32>,
-    /// What that event inserts into its sentence.
+    /// The event's insertion parameters.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<ParameterView>,
     /// What happened.
     pub text: String,
     /// What it is about.
     pub subject: Option<SubjectView>,
-    /// The considerations of a decision, one sentence each.
+    /// The reasons for a decision, one sentence each.
     pub why: Vec<String>,
-    /// The node that saw it; null for what all nodes know.
+    /// The reporting node; null for cluster-wide notices.
     pub node: Option<String>,
-    /// The step of an arbitration for the quorum device that it is: `Needed`, `Challenge`, `Said`, `Won`, `Lost`,
-    /// `TakenOver`, `Refused`, `Hosted` or `Ended`; null for everything else.
+    /// The quorum device arbitration step: `Needed`, `Challenge`, `Said`, `Won`, `Lost`, `TakenOver`, `Refused`,
+    /// `Hosted` or `Ended`; null for everything else.
     #[serde(default)]
     pub step: Option<String>,
-    /// The change of state that it tells of, if it does.
+    /// The state change it reports, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<ChangeView>,
 }
 
-/// A change of state of a notice's subject; without a subject, of the node that tells it.
+/// A state change of the notice's subject or, if it has none, of the reporting node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ChangeView {
     /// `State` of a resource, `Owner` of a group, `Member`, `Quorum`, `Pause` or `Process` of a node.
     pub what: String,
-    /// What it was; null where that goes without saying.
+    /// The previous value; null if implied.
     pub from: Option<String>,
-    /// What it is now: a state (`Online`), a node, `Up` or `Down`, `Kept` or `Lost`, `Paused` or
-    /// `Resumed`, `running`, `paused` or `stopped`.
+    /// The new value: a state (`Online`), a node, `Up` or `Down`, `Kept` or `Lost`, `Paused` or `Resumed`, `running`,
+    /// `paused` or `stopped`.
     pub to: String,
 }
 

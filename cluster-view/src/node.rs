@@ -16,31 +16,31 @@ pub struct NodeView {
     pub id: String,
     /// `Up`, `Down`, `Paused` or `Joining`.
     pub state: String,
-    /// It leads, as far as the answering node knows.
+    /// The responding node sees it as the leader.
     pub leader: bool,
     /// It owns the quorum resource.
     pub quorum_owner: bool,
-    /// The vote that the administrator gave it.
+    /// The vote assigned by the administrator.
     pub node_weight: u32,
-    /// 1: the cluster lets its vote count; 0 when it was taken, because the node is not up or to keep the number odd.
+    /// 1 if its vote counts; 0 if the cluster removed it because the node is not up or to keep the total odd.
     pub dynamic_weight: u32,
     /// `Normal`, `Quarantined` (may not join for a while) or `Isolated` (silent, and may still run something).
     pub status_information: String,
-    /// In how many ms its quarantine ends by itself; null when it is in none, or in one that only ends by hand.
+    /// Time until its quarantine expires, ms; null if it is not quarantined or must be released manually.
     pub quarantine_ends_ms: Option<u64>,
     /// 1: quorum was forced elsewhere while this node was away; it has to join, and must not form a cluster.
     pub needs_prevent_quorum: u32,
     /// `NotInitiated`, `InProgress`, `Completed` or `Failed`.
     pub drain_status: String,
-    /// The version of the program that it started last; null when it is not known.
+    /// The software version it last started; null if unknown.
     pub version: Option<String>,
-    /// The functional level that its program reaches.
+    /// The highest functional level it supports.
     pub functional_level: u32,
-    /// The process of its service; null when it is not known.
+    /// The process id of its service; null if unknown.
     pub process_id: Option<u32>,
     /// Where its service listens for other nodes.
     pub address: String,
-    /// Where its API listens; null when it is not known.
+    /// Where its API listens; null if unknown.
     pub api_address: Option<String>,
     /// How long ago the answering node last heard it, ms; 0 for itself, null for never.
     pub last_heard_ms: Option<u64>,

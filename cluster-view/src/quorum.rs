@@ -21,34 +21,34 @@ pub struct QuorumView {
     pub quorum_type: String,
     /// The witness, if there is one.
     pub quorum_resource: Option<String>,
-    /// Where on the device the quorum log lies.
+    /// Path of the quorum log on the device.
     pub path: String,
-    /// Its size in bytes, or one of the special sizes that tell the model: 0, 1024, 4194304.
+    /// Its size in bytes, or a special value that selects the model: 0, 1024, 4194304.
     pub max_quorum_log_size: u32,
     /// 1: votes follow the membership.
     pub dynamic_quorum: u32,
     /// The node that gives up its vote first when one has to; 0 for none.
     #[serde(rename = "LowerQuorumPriorityNodeID")]
     pub lower_quorum_priority_node_id: u32,
-    /// 1: quorum was forced, and quorum settings are ignored until the normal vote count is there again.
+    /// 1: quorum was forced, and quorum settings are ignored until the normal vote count is restored.
     pub fix_quorum: u32,
     /// The node that forced quorum.
     pub forced_by: Option<String>,
     /// The lineage of this cluster's state; `0` when quorum was never forced.
     pub lineage: String,
-    /// Every node, with a vote or without.
+    /// All nodes, voting or not.
     pub voters: Vec<VoterView>,
     /// The witness as a voter.
     pub witness: Option<WitnessView>,
-    /// How many votes are in force.
+    /// Number of active votes.
     pub votes: u32,
-    /// How many of them must be there.
+    /// Votes needed for quorum.
     pub needed: u32,
-    /// How many of them are there, as far as the answering node knows.
+    /// Votes present, as far as the responding node knows.
     pub present: u32,
-    /// The answering node is in contact with enough of them.
+    /// The responding node can reach enough votes.
     pub quorate: bool,
-    /// What it means, in sentences.
+    /// A plain-text explanation.
     pub explanation: Vec<String>,
 }
 
@@ -61,17 +61,17 @@ pub struct VoterView {
     pub node: String,
     /// Its id.
     pub id: u32,
-    /// The vote that the administrator gave it.
+    /// The vote assigned by the administrator.
     pub node_weight: u32,
-    /// 1: the cluster lets it count.
+    /// 1: the cluster counts it.
     pub dynamic_weight: u32,
-    /// The vote in force: 1 when both are.
+    /// 1 if both weights are 1.
     pub vote: u32,
     /// It is up, as far as the answering node knows.
     pub up: bool,
     /// How long ago the answering node last heard it, ms; 0 for itself, null for never.
     pub heard_ms: Option<u64>,
-    /// Why its vote is not in force; null when it is.
+    /// Why its vote is inactive; null if it is active.
     pub why: Option<String>,
 }
 
@@ -88,7 +88,7 @@ pub struct WitnessView {
     pub state: String,
     /// The node that owns it.
     pub owner_node: Option<String>,
-    /// WitnessDynamicWeight: 1 when its vote is in force.
+    /// WitnessDynamicWeight: 1 when its vote counts.
     pub dynamic_weight: u32,
     /// The node where it votes; null when it votes nowhere.
     pub host_node: Option<String>,
@@ -96,9 +96,9 @@ pub struct WitnessView {
     pub epoch: Option<u64>,
     /// How long it has voted there, ms.
     pub since_ms: Option<u64>,
-    /// The answering node's part of the cluster can use it, as far as that node knows.
+    /// The responding node's partition can use it, as far as that node knows.
     pub healthy: bool,
-    /// Why its vote is not in force; null when it is.
+    /// Why its vote is inactive; null if it is active.
     pub why: Option<String>,
 }
 

@@ -25,7 +25,7 @@ pub struct KeyView {
     pub last_write: String,
     /// Its values.
     pub values: Vec<RegistryValue>,
-    /// Names of the keys directly below it.
+    /// Names of its direct subkeys.
     pub keys: Vec<String>,
 }
 
@@ -70,7 +70,7 @@ impl RegistryValue {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct PropertyView {
-    /// What it is now; null when it is not set and has no default.
+    /// The current value; null if unset and without a default.
     #[cfg_attr(feature = "schema", schema(value_type = serde_json::Value))]
     pub value: Json,
     /// `REG_SZ`, `REG_DWORD` and so on.
@@ -81,9 +81,9 @@ pub struct PropertyView {
     pub default: Json,
     /// Only the service sets it.
     pub read_only: bool,
-    /// The least value; null when there is no bound.
+    /// The minimum value; null if unbounded.
     pub minimum: Option<u64>,
-    /// The greatest value; null when there is no bound.
+    /// The maximum value; null if unbounded.
     pub maximum: Option<u64>,
 }
 

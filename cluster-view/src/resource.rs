@@ -20,7 +20,7 @@ pub struct ResourceView {
     pub id: String,
     /// `Online`, `Offline`, `Failed`, `OnlinePending` or `OfflinePending`.
     pub state: String,
-    /// The state with all its distinctions, as in the cluster log: `WaitingToComeOnline`, `OnlineCallIssued` and so on.
+    /// The detailed state, as in the cluster log: `WaitingToComeOnline`, `OnlineCallIssued` and so on.
     pub internal_state: String,
     /// The group it is in.
     pub owner_group: String,
@@ -28,31 +28,31 @@ pub struct ResourceView {
     pub owner_node: String,
     /// Its type.
     pub resource_type: String,
-    /// What it depends on, with names: `([IP]) and ([A] or [B])`; empty for nothing.
+    /// What it depends on, with names: `([IP]) and ([A] or [B])`; empty for none.
     pub dependency_expression: String,
-    /// Names of all that it depends on.
+    /// Names of its dependencies.
     pub depends_on: Vec<String>,
     /// The nodes that may host it.
     pub possible_owners: Vec<String>,
-    /// 1: wanted online, 0: not, null: as its group.
+    /// 1: keep online, 0: offline, null: follow group.
     pub persistent_state: Option<u32>,
     /// 0 do not restart, 1 restart, 2 restart and then fail over.
     pub restart_action: u32,
-    /// So many failures within the RestartPeriod are answered by a restart on the same node.
+    /// Number of failures within the RestartPeriod that lead to a restart on the same node.
     pub restart_threshold: u32,
-    /// Failures within the RestartPeriod on the present owner.
+    /// Failures within the RestartPeriod on the current owner.
     pub failures: usize,
-    /// Why it failed last.
+    /// Why it last failed.
     pub last_error: Option<String>,
-    /// In how many ms it is restarted.
+    /// Time until it is restarted, ms.
     pub restart_at: Option<u64>,
-    /// In how many ms it is tried once more.
+    /// Time until the next retry, ms.
     pub retry_at: Option<u64>,
     /// How long it has been in this state, ms.
     pub since_ms: u64,
-    /// The process of its Resource Monitor; null when there is none.
+    /// The process id of its Resource Monitor; null if none.
     pub monitor_process_id: Option<u32>,
-    /// It is one of the cluster's own resources.
+    /// It is a core cluster resource.
     pub core: bool,
     /// Why it is not online, one sentence each.
     pub waiting: Vec<String>,
@@ -119,15 +119,15 @@ pub(super) fn monitor_process(sight: Sight<'_>, resource: &Resource) -> Option<u
 pub struct TypeView {
     /// The exact name.
     pub name: String,
-    /// The name that people see.
+    /// The display name.
     pub display_name: String,
     /// The resource library.
     pub dll_name: String,
-    /// Between LooksAlive polls, ms.
+    /// LooksAlive poll interval, ms.
     pub looks_alive_poll_interval: u64,
-    /// Between IsAlive polls, ms.
+    /// IsAlive poll interval, ms.
     pub is_alive_poll_interval: u64,
-    /// Names of the resources of this type, by name.
+    /// Names of the resources of this type, sorted.
     pub resources: Vec<String>,
 }
 

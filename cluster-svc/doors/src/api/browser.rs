@@ -40,7 +40,7 @@ const HOW_IN: &str =
 #[derive(Debug, Default)]
 pub(super) struct Links(VecDeque<String>);
 
-/// The answer to `POST /dashboard`.
+/// Response to `POST /dashboard`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct DashboardLink {

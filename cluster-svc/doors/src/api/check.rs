@@ -10,16 +10,16 @@ use utoipa::ToSchema;
 use super::extract::Body;
 use super::refused::Refused;
 
-/// Which library is looked at, and how.
+/// Which library to check, and how.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct LibraryCheck {
     /// A registered resource type.
     pub resource_type: String,
-    /// Whole lives of resources are tried, not only what the library is.
+    /// Test full resource lifecycles as well as inspecting the library.
     #[serde(default)]
     pub test: bool,
-    /// Private properties of the resources that are tried, `NAME=VALUE` or `NAME:TYPE=VALUE`.
+    /// Private properties of the test resources: `NAME=VALUE` or `NAME:TYPE=VALUE`.
     #[serde(default)]
     pub properties: Vec<String>,
 }

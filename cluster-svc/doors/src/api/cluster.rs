@@ -66,7 +66,7 @@ pub(super) fn rows() -> Vec<Row> {
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 struct UpdateLevel {
-    /// Only look whether it could be done.
+    /// Only check whether it is possible.
     what_if: bool,
 }
 

@@ -27,37 +27,37 @@ const TOLD_PROBLEMS: usize = 8;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct ConfigurationView {
-    /// True, unless it was only tried (`dry_run`).
+    /// True unless `dry_run` was set.
     pub accepted: bool,
     /// How the cluster differed from the document, object by object.
     pub differences: Vec<DifferenceView>,
-    /// What of the document has no place in this cluster.
+    /// Parts of the document this cluster cannot use.
     pub left_out: Vec<String>,
-    /// What waits until something else has come to rest. Applying the document again does it then.
+    /// Changes deferred until something else settles. Apply the document again to make them.
     pub later: Vec<String>,
-    /// What cannot be. Only a trial has any: nothing is done before they are seen to.
+    /// Errors, listed only in a dry run. Nothing is applied until they are fixed.
     pub problems: Vec<String>,
-    /// The quorum that is to be chosen when all this has had its effect, with `PUT /quorum`.
+    /// The quorum configuration to set with `PUT /quorum` once these changes take effect.
     pub quorum: Option<WantedQuorum>,
 }
 
-/// An object that is not as the document says.
+/// An object that differs from the document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct DifferenceView {
-    /// `+` it is made, `~` it is changed, `-` it is deleted.
+    /// `+` created, `~` changed, `-` deleted.
     pub sign: String,
-    /// Which one: `group 'Web'`.
+    /// E.g. `group 'Web'`.
     pub object: String,
     /// What differs.
     pub details: Vec<String>,
 }
 
-/// How votes are to be counted.
+/// The desired quorum settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct WantedQuorum {
-    /// `NodeAndDiskMajority` and its kin.
+    /// E.g. `NodeAndDiskMajority`.
     pub quorum_type: String,
     /// The witness.
     pub quorum_resource: Option<String>,

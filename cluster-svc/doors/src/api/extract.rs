@@ -32,7 +32,7 @@ pub(super) struct Asked<T>(pub(super) T);
 /// The body as JSON. An empty body counts as `{}`.
 pub(super) struct Body<T>(pub(super) T);
 
-/// The query or body of a route without any.
+/// An empty query or request body.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Nothing {}

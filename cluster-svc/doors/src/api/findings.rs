@@ -13,7 +13,7 @@ use super::refused::Answered;
 use super::views::rfc3339;
 use cluster_node::findings::{FindingKind, Found};
 
-/// A mistake of a resource library, and how often it was made.
+/// A rule violation by a resource library, with its count.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct FindingView {
@@ -23,9 +23,9 @@ pub struct FindingView {
     pub kind: String,
     /// The library.
     pub dll_name: String,
-    /// The resource type, empty when it cannot be told.
+    /// The resource type; empty if unknown.
     pub resource_type: String,
-    /// The name of the resource, when it can be told.
+    /// The resource name, if known.
     pub resource: Option<String>,
     /// The entry point in which it happened.
     pub entry_point: Option<String>,
@@ -35,13 +35,13 @@ pub struct FindingView {
     pub call: String,
     /// What is wrong, and what to do.
     pub text: String,
-    /// What CallGuard of the type says; empty for the other kinds.
+    /// The type's CallGuard setting; empty for the other kinds.
     pub call_guard: String,
     /// How often.
     pub count: u64,
-    /// When first.
+    /// First seen.
     pub first: String,
-    /// When last.
+    /// Last seen.
     pub last: String,
 }
 

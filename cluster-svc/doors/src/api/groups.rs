@@ -24,7 +24,7 @@ const ORDINARY: u32 = 9999;
 pub(super) struct NewGroup {
     /// Its name.
     name: String,
-    /// Number of its type; 9999 when it is left out.
+    /// The group type number; defaults to 9999.
     group_type: Option<u32>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct NewSet {
 pub(super) struct NewRule {
     /// Its name.
     name: String,
-    /// What it says of its groups.
+    /// How its groups are placed.
     rule_type: RuleType,
 }
 
@@ -63,9 +63,9 @@ pub(super) enum RuleType {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Target {
-    /// The node; left out, the cluster chooses.
+    /// The node; automatic if omitted.
     node: Option<String>,
-    /// Although a resource is locked by its library.
+    /// Proceed even if a library locks a resource.
     ignore_locked: bool,
 }
 
@@ -73,15 +73,15 @@ pub(super) struct Target {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Locks {
-    /// Although a resource is locked by its library.
+    /// Proceed even if a library locks a resource.
     pub(super) ignore_locked: bool,
 }
 
-/// What something depends on.
+/// An object's dependencies.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Dependencies {
-    /// `[IP] and ([A] or [B])`, with names or ids; empty for nothing.
+    /// `[IP] and ([A] or [B])`, with names or ids; empty for none.
     pub(super) expression: String,
 }
 

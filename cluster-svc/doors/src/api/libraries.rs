@@ -32,7 +32,7 @@ const LOADING: Duration = Duration::from_secs(10);
 /// How long between two looks whether they have.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
-/// Which version of its library a resource is open in on a node.
+/// The library version that a resource uses on a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct LibraryView {
@@ -42,13 +42,13 @@ pub struct LibraryView {
     pub resource: String,
     /// Its type.
     pub resource_type: String,
-    /// The resource runs there. Elsewhere the library is loaded, and waits.
+    /// The resource runs on this node. Otherwise the library is loaded but idle.
     pub in_use: bool,
-    /// When the file of this version was written.
+    /// When this version's file was written.
     pub written: String,
     /// Tells versions apart.
     pub digest: String,
-    /// The file that lies there now is this version. Null when the node cannot tell.
+    /// Whether this version matches the file on disk; null if unknown.
     pub newest: Option<bool>,
 }
 
@@ -56,7 +56,7 @@ pub struct LibraryView {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct VersionsView {
-    /// One for each resource and node. Types that are part of Wolfden have none.
+    /// One per resource and node, except for built-in types.
     pub libraries: Vec<LibraryView>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,

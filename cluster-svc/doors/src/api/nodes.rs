@@ -29,7 +29,7 @@ pub(super) struct Pause {
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Resume {
-    /// What becomes of the groups that a drain has driven off.
+    /// What to do with the groups drained from the node.
     failback: FailbackWord,
 }
 
@@ -41,7 +41,7 @@ pub(super) enum FailbackWord {
     NoFailback,
     /// Bring them back now.
     Immediate,
-    /// As each group's failback policy says.
+    /// Follow each group's failback policy.
     Policy,
 }
 

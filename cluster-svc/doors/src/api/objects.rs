@@ -54,13 +54,13 @@ pub(super) struct Alter {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Control {
-    /// `CLUSCTL_...`, with the number of the object's kind in it.
+    /// A `CLUSCTL_...` code, which encodes the object kind.
     code: u32,
     /// Base64.
     input: Option<String>,
 }
 
-/// What came of a control call.
+/// Result of a control call.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ControlResult {

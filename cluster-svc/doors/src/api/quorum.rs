@@ -22,18 +22,18 @@ use super::views::{Changed, QuorumView};
 use super::{Api, OBJECT_BYTES, answer};
 use crate::requests::witness;
 
-/// How quorum is to be counted. `PATCH` leaves what is not named as it is; `PUT` takes the default for it.
+/// Quorum settings. `PATCH` leaves omitted fields unchanged; `PUT` resets them to their defaults.
 #[derive(Clone, Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct SetQuorum {
-    /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. When it is left out, the kind of
-    /// the resource and `MaxQuorumLogSize` decide.
+    /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. If omitted, inferred from the
+    /// resource kind and `MaxQuorumLogSize`.
     quorum_type: Option<String>,
     /// The witness: name or id of a resource that is online.
     quorum_resource: Option<String>,
-    /// Where on the device the quorum log lies; `MSCS` when it is left out.
+    /// Path of the quorum log on the device; defaults to `MSCS`.
     path: Option<String>,
-    /// Size of the quorum log in bytes, or a special size that tells the model: 0, 1024, 4194304 (reference 7.4).
+    /// Quorum log size in bytes, or a special value that selects the model: 0, 1024, 4194304 (reference 7.4).
     max_quorum_log_size: Option<u32>,
 }
 

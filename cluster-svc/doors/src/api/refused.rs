@@ -27,34 +27,34 @@ pub struct Refused {
     status: Option<StatusCode>,
 }
 
-/// What became of a request that is not answered as it was meant.
+/// The outcome of a request that returned an error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
     /// It has changed nothing, and never will.
     #[default]
     Refused,
-    /// Nobody can say: it may have taken effect, wholly or in part, or may take effect yet.
+    /// The request may have taken effect, fully or partly, or may still do so.
     Unknown,
 }
 
 /// The body of every refusal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct RefusalBody {
-    /// The one member.
+    /// Error details.
     pub error: RefusalView,
 }
 
 /// A refusal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct RefusalView {
-    /// The Win32 code that the real service answers.
+    /// The Win32 code that the real service returns.
     pub code: u32,
     /// Its name, `ERROR_...`.
     pub name: String,
     /// What is wrong and what to do.
     pub message: String,
-    /// What the sentence is made of.
+    /// The values in the message.
     pub facts: BTreeMap<String, String>,
     /// Whether it is certain that nothing was changed.
     #[serde(default)]

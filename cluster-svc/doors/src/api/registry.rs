@@ -39,19 +39,19 @@ pub const IMPORT_BYTES: usize = 8 << 20;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct SetValues {
-    /// All of them, or none.
+    /// Applied atomically.
     #[serde(default)]
     values: Vec<RegistryValue>,
 }
 
-/// A batch, as `ClusterRegCreateBatch` makes it (reference 06.4).
+/// A batch, as from `ClusterRegCreateBatch` (reference 06.4).
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(crate) struct BatchBody {
     /// The key that names are relative to.
     #[serde(default)]
     pub(crate) base: String,
-    /// All of them, or none.
+    /// Applied atomically.
     pub(crate) commands: Vec<BatchCommand>,
 }
 

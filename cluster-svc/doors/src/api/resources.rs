@@ -37,7 +37,7 @@ pub(super) struct NewResource {
     group: String,
     /// Its type.
     resource_type: String,
-    /// In a Resource Monitor of its own.
+    /// Use a separate Resource Monitor.
     #[serde(default)]
     separate_monitor: bool,
     /// Common properties.
@@ -52,25 +52,25 @@ pub(super) struct NewResource {
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Offline {
-    /// Terminate it instead of asking it.
+    /// Terminate it; skip the clean stop.
     force: bool,
-    /// Although a resource is locked by its library.
+    /// Proceed even if a library locks a resource.
     ignore_locked: bool,
 }
 
-/// Another group.
+/// Target group.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Regroup {
-    /// Which one.
+    /// The group.
     group: String,
 }
 
-/// A key of the nodes' own registries.
+/// A key in a node's local registry.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Checkpoint {
-    /// Below the root of the machine: `Software\App`.
+    /// Relative to the machine root: `Software\App`.
     key: String,
 }
 

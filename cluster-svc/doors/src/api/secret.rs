@@ -39,11 +39,11 @@ const USING: Duration = Duration::from_secs(10);
 /// How long between two attempts.
 const TRY_AGAIN: Duration = Duration::from_millis(100);
 
-/// The body of a rotation.
+/// A rotation request.
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Rotation {
-    /// Go on although members are down: they are refused afterwards, and have to join again.
+    /// Proceed even if members are down. They are refused afterwards and must rejoin.
     leave_out: bool,
 }
 
@@ -55,13 +55,13 @@ pub(super) struct SealedSecret {
     sealed: String,
 }
 
-/// What has changed for those who use the cluster.
+/// The result of rotating the cluster secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub struct RotationView {
-    /// The token of the cluster from now on.
+    /// The new cluster token.
     pub token: String,
-    /// Members that were down, and have to join again.
+    /// Members that were down and must rejoin.
     pub left_out: Vec<String>,
     /// Members that have the secret and do not use it yet, because they have not heard from the others since.
     pub behind: Vec<String>,

@@ -36,11 +36,11 @@ pub(super) struct Which {
     limit: Option<usize>,
 }
 
-/// Steps of arbitrations.
+/// Arbitration steps.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct StepsView {
-    /// Oldest first; each names the node that it happened on, when it happened on one.
+    /// Oldest first; each names its node, if any.
     pub(super) steps: Vec<NoticeView>,
     /// Nodes that did not answer; their own steps are missing.
     pub(super) silent: Vec<String>,

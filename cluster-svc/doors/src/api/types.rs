@@ -22,11 +22,11 @@ const IS_ALIVE_MS: u32 = 60_000;
 pub(super) struct NewType {
     /// The library.
     dll_name: String,
-    /// The name that people see; the type name when it is left out.
+    /// The display name; defaults to the type name.
     display_name: Option<String>,
-    /// Between LooksAlive polls, ms.
+    /// LooksAlive poll interval, ms.
     looks_alive_poll_interval: Option<u32>,
-    /// Between IsAlive polls, ms.
+    /// IsAlive poll interval, ms.
     is_alive_poll_interval: Option<u32>,
 }
 
