@@ -1,5 +1,5 @@
-//! Addresses as the types IP Address and IPv6 Address see them: what is a usable address, what is a subnet mask, and which
-//! interface of a computer an address belongs to. Pure functions.
+//! Pure functions for the IP Address and IPv6 Address types: validating addresses and subnet masks, and finding the
+//! interface an address belongs to.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

@@ -1,8 +1,8 @@
-//! A program running under guard, as the Resource Monitor sees it: start, ask to stop, kill, wait, and hear of its end.
-//! A program may be over and have left something behind that goes on; that is stopped and killed in the same way.
+//! The Resource Monitor's handle to a guarded program: start, stop, kill, wait and exit notification. Processes that
+//! outlive the program are stopped and killed in the same way.
 //!
-//! See [`crate::guard`] for the process in between and the lines that go over its pipes. An [`Application`] owns the pipe
-//! whose end the guard waits for: when it is dropped, or this process ends in any way, the guard kills the program.
+//! See [`crate::guard`] for the intermediate process and its protocol. An [`Application`] owns the pipe that the guard
+//! watches: when it is dropped, or this process exits for any reason, the guard kills the program.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -1,8 +1,8 @@
-//! Which process a number means: numbers of processes are given out again, so a process file alone does not prove that
-//! the process it names is still the one that was started.
+//! Process identity. PIDs are reused, so a PID file alone does not prove that the process it names is the one that was
+//! started.
 //!
-//! Beside `<name>.pgid` the guard keeps `<name>.pgid.birth` with the moment at which the operating system says that the
-//! process was born. [`end_left_over`] uses both to end an application whose monitor *and* guard were killed together.
+//! Next to `<name>.pgid` the guard writes `<name>.pgid.birth`, with the process start time reported by the OS.
+//! [`end_left_over`] uses both to kill an application whose monitor *and* guard were killed together.
 
 use std::fs;
 use std::io;

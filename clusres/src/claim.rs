@@ -1,8 +1,8 @@
-//! Claims: something in the shared directory that one living process of the cluster may have, with a record that everybody
-//! may read. IP addresses and network names are claims.
+//! Claims: entries in the shared directory that one live process holds exclusively and any process can read. IP
+//! addresses and network names are claims.
 //!
-//! A claim `x` is two files: `x.lock`, held by the claimer for as long as it lives, and a record (`x.claim`, `x.json`) that
-//! says who it is. A record without a held lock is what a dead claimer left behind, and means nothing.
+//! A claim `x` is two files: `x.lock`, locked for the holder's lifetime, and a record (`x.claim`, `x.json`) that
+//! identifies the holder. A record whose lock is not held is stale and ignored.
 
 use std::fs;
 use std::io;

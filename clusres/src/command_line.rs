@@ -1,5 +1,5 @@
-//! The command line of an application: `%NAME%` replaced from the environment, then split into words with quotes
-//! respected, as a POSIX shell splits them but without any other meaning of the shell.
+//! An application's command line: `%NAME%` is expanded from the environment, then the line is split by POSIX quoting
+//! rules. No other shell syntax applies.
 
 use resapi::Failure;
 use resapi::codes::win32;

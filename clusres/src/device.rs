@@ -1,9 +1,8 @@
-//! Where disks and shares lie, and whether this node can reach them: one truth for the resource types and for the Cluster
-//! service, which keeps the store of the quorum witness on the same device.
+//! The location of disks and shares, and whether this node can reach them. Shared by the resource types and the Cluster
+//! service, which keeps the witness store on the same device.
 //!
-//! The way to shared storage can be cut on purpose, to see what a cluster does then: while the file [`CUT_FILE`] lies in a
-//! node's run directory, every device behaves on that node as if it were not connected (21 ERROR_NOT_READY). Whoever touches
-//! a device asks [`StoragePath::check`] first, each time anew.
+//! The storage path can be cut to inject a fault: while [`CUT_FILE`] exists in a node's run directory, every device
+//! appears disconnected on that node (21 ERROR_NOT_READY). Call [`StoragePath::check`] before every device access.
 
 use std::fs;
 use std::io;

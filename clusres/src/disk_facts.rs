@@ -1,8 +1,8 @@
-//! What a Physical Disk tells of itself to resource libraries and programs: the answers to the control codes `STORAGE_*`
-//! (reference 05), as Windows gives them for a disk with one partition.
+//! A Physical Disk's responses to the `STORAGE_*` control codes (reference 05), matching those of Windows for a disk
+//! with one partition.
 //!
-//! A disk here is a folder, so some of it is made up, always in the same way: the signature when none is set, the address on the
-//! bus, the names of volumes.
+//! A disk here is a folder, so some values are synthesized deterministically: the signature if none is set, the bus
+//! address and volume names.
 
 use std::path::{Path, PathBuf};
 

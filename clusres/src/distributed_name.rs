@@ -1,10 +1,11 @@
 //! Distributed Network Name: one name for a service that runs on every node, with the addresses of all nodes that are up
 //! (reference 09.2). It is published where a Network Name is.
 //!
-//! A resource is open on every node that may own it, online or not. While it is, the node has a claim beside the name, which ends with
-//! the monitor however that ends: so the owner sees which nodes are there. A node that is frozen keeps its claim until it is ended.
+//! The resource is open on every possible owner, online or not. Each such node holds a claim next to the name, released
+//! when its monitor exits for any reason, so the owner sees which nodes are present. A frozen node keeps its claim
+//! until it is killed.
 //!
-//! Nodes on one machine have one address. `NodeAddresses` gives each of them its own, of 127.0.0.0/8 for example.
+//! Nodes on one machine share an address. `NodeAddresses` gives each its own, for example from 127.0.0.0/8.
 
 use std::sync::{Mutex, PoisonError};
 

@@ -1,8 +1,8 @@
-//! Drive letters for Windows programs of this node: while a Physical Disk with the property `Drive` is online here, its folder
-//! is that drive in the private Windows of the node (see docs/windows-dlls.md).
+//! Drive letters for Windows programs of this node: while a Physical Disk with the property `Drive` is online here, its
+//! folder is that drive in the node's Wine prefix (see docs/windows-dlls.md).
 //!
-//! A drive of Wine is a link in `dosdevices` of its prefix, which running programs see at once. There may be no prefix yet, so
-//! the links are also kept in `drives` of the run directory, from where whoever starts a Windows program copies them.
+//! A Wine drive is a link in the prefix's `dosdevices`, visible to running programs at once. The prefix may not exist
+//! yet, so the links are also kept in `drives` in the run directory and copied when a Windows program starts.
 
 use std::fs;
 use std::io;

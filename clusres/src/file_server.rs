@@ -1,8 +1,8 @@
-//! File Server: offers folders to others under the name and the addresses of its Network Name (reference 09.2). Each share is a File
+//! File Server: shares folders under the name and addresses of its Network Name (reference 09.2). Each share is a File
 //! Share resource that depends on it.
 //!
-//! The server is Samba's, one process per resource (see [`crate::samba`]). Where Samba is not installed the resource says so and is
-//! online all the same: its shares are folders that are checked, and nobody serves them.
+//! The server is Samba, one process per resource (see [`crate::samba`]). If Samba is not installed, the resource
+//! reports that and still comes online: its shares are checked but not served.
 
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
-//! File Share: a folder that is offered under a name while the resource is online (reference 09.2).
+//! File Share: a folder shared under a name while the resource is online (reference 09.2).
 //!
-//! It is served by the File Server that the resource depends on. Without one it is a folder that is there and can be read, which other
+//! It is served by the File Server that the resource depends on. Without one it is just a readable folder, which other
 //! resources can depend on.
 
 use std::path::{Path, PathBuf};

@@ -1,9 +1,8 @@
-//! File Share Witness: one vote that lies on a share (reference 09.2, 07.5).
+//! File Share Witness: one vote stored on a share (reference 09.2, 07.5).
 //!
-//! The owner keeps `<SharePath>/<id>/Witness.log` locked. A file server takes the lock from a client that does not answer
-//! any more; a folder has no server, so beside the lock the owner defends a reservation (see [`crate::reservation`]) in the
-//! same folder, and that is what decides. A node that does not own the witness waits `ArbitrationDelay` before it takes
-//! it, so that the present owner wins first.
+//! The owner keeps `<SharePath>/<id>/Witness.log` locked. A file server revokes an unresponsive client's lock; a folder
+//! has no server, so the owner also defends a reservation (see [`crate::reservation`]) in the same folder, and that is
+//! authoritative. Other nodes wait `ArbitrationDelay` before taking the witness, which favours the current owner.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,8 @@
-//! Files that several processes share: replaced as a whole, and locked for as long as their owner lives.
+//! Files shared between processes: atomic replacement, and locks held for the owner's lifetime.
 //!
-//! [`replace`] makes a reader see either the old content or the new one, also after a loss of power; [`show`] does so as long as
-//! there is power, and waits for no disk. A [`LockedFile`] is a claim: the lock ends with the process that holds it, however it
-//! ends, so a claim can never outlive its owner.
+//! With [`replace`] a reader sees either the old or the new content, even after a power failure; [`show`] is atomic
+//! too, but not durable, and does not wait for the disk. A [`LockedFile`] is a claim: the lock is released however its
+//! process exits, so it never outlives its owner.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};

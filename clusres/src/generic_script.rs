@@ -1,21 +1,22 @@
-//! Generic Script: a resource whose entry points are a program of the user's (reference 09.2).
+//! Generic Script: a resource whose entry points are a user's program (reference 09.2).
 //!
 //! `ScriptFilepath` is any executable. It is started once per entry point, with the name of the entry point as its only
-//! argument: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive. Exit status 0 means success or healthy; a script
-//! ends with 0 for entry points that it has nothing to do for. Private properties are in the environment as
+//! argument: Open, Close, Online, Offline, Terminate, LooksAlive, IsAlive. Exit status 0 means success or healthy; a
+//! script exits with 0 for entry points it does not handle. Private properties are in the environment as
 //! `RESOURCE_<PROPERTY>`, the resource's name as `RESOURCE_NAME`. Its output goes to the cluster log.
 //!
-//! A script in VBScript or JScript (`.vbs`, `.js`) is loaded by the script engine of Windows instead (`engine`), as in a real
-//! cluster: its functions have the names of the entry points, and it has an object `Resource`. Only LooksAlive and IsAlive have to
-//! be there.
+//! A script in VBScript or JScript (`.vbs`, `.js`) is loaded by the Windows script engine instead (`engine`), as in a
+//! real cluster: its functions are named after the entry points, and it has a `Resource` object. Only LooksAlive and
+//! IsAlive are required.
 //!
 //! Calls follow the order in which the real script host is loaded: Online = Open, Online; Offline = Offline, Close;
-//! Terminate = Open, Terminate, Close. An entry point that takes longer than PendingTimeout is killed with all that it has
-//! started (event 1232), and the resource is in *hang mode*: every later request is refused (event 1233) until Terminate.
+//! Terminate = Open, Terminate, Close. An entry point that takes longer than PendingTimeout is killed with its
+//! descendants (event 1232), and the resource is in *hang mode*: every later request is refused (event 1233) until
+//! Terminate.
 //!
-//! What a script leaves running in the background (`server &`, a daemon) goes on when the script ends, as on Windows, and
-//! belongs to the resource: what the script's own Offline or Terminate has not ended is ended after them, so that the resource
-//! never runs here and on the node that has it next.
+//! Background processes (`server &`, a daemon) outlive the script, as on Windows, and belong to the resource. Any that
+//! survive the script's Offline or Terminate are then killed, so the resource never runs both here and on its next
+//! owner.
 
 use std::collections::BTreeMap;
 use std::path::Path;

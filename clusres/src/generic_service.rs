@@ -1,8 +1,8 @@
-//! Generic Service, as a service of this machine: a program that the file `services/<ServiceName>.service` describes (see
+//! Generic Service for native services: a program that the file `services/<ServiceName>.service` describes (see
 //! `services.rs`), running on one node at a time (reference 09.2).
 //!
-//! A name that has no such file is a service of Windows. That is the business of the same type in a monitor under Wine, where
-//! services are; the Cluster service asks [`is_on_windows`] which of the two a resource needs.
+//! A name without such a file is a Windows service, handled by the same type in a monitor under Wine. The Cluster
+//! service calls [`is_on_windows`] to choose between the two.
 
 use std::path::Path;
 use std::time::Duration;

@@ -1,25 +1,23 @@
-//! The guard: a small process between a Resource Monitor and an application, so that the application dies when its
-//! monitor dies in any way, and nobody ever signals a process that is not its own.
+//! The guard: a small process between a Resource Monitor and an application. It ensures that the application dies
+//! whenever its monitor does, and that no unrelated process is ever signalled.
 //!
-//! The monitor starts `<guard> guard --pid-file F -- program arguments...` with pipes on standard input and output.
-//! The guard starts the program in a process group of its own and is the only one that signals this group, because it is
-//! the parent: as long as it has not collected the program's exit status, the number of the group cannot mean anybody
-//! else. What the two say to each other, one line each:
+//! The monitor starts `<guard> guard --pid-file F -- program arguments...` with pipes on standard input and output. The
+//! guard starts the program in a new process group. Only the guard signals that group, because it is the parent: until
+//! it reaps the program, the group id cannot be reused. The protocol has one message per line:
 //!
 //! - monitor to guard, on standard input: `stop` (SIGTERM to the group), `kill` (SIGKILL). End of file means that the
 //!   monitor is gone: SIGKILL.
 //! - guard to monitor, on standard output: `started GROUP`, or `refused ERRNO TEXT`; later `exited CODE` or
-//!   `signalled NUMBER`, and `left` when something of the program goes on.
+//!   `signalled NUMBER`, and `left` if descendants are still running.
 //!
-//! Output and errors of the application both go to the guard's standard error. The file F holds the number of the process
-//! group while the application runs.
+//! The application's stdout and stderr both go to the guard's stderr. The file F holds the process group id while the
+//! application runs.
 //!
-//! What the program has started and left behind when it ends is the *rest* (see `rest`). It is killed, and the end of the
-//! program is told when it is gone: a program that goes into the background by itself has failed in the eyes of the cluster
-//! (reference 09.2: alive = the process exists). With `--keep` the rest goes on under the same guard: a script has done its
-//! work when it ends, and what it has started has not. `stop` and `kill` mean the rest from then on. With `--spare-daemons` only
-//! the process group of the program belongs to it: a Windows program may be the first of its node and start the server of Wine,
-//! which others use too.
+//! Processes that outlive the program are the *rest* (see `rest`). They are killed before the exit is reported: to the
+//! cluster, a program that daemonizes has failed (reference 09.2: alive = the process exists). With `--keep` they keep
+//! running under the same guard, as a script's background jobs must, and `stop` and `kill` then apply to them. With
+//! `--spare-daemons` only the program's process group belongs to it: the first Windows program on a node may start the
+//! Wine server, which others share.
 
 use std::ffi::OsString;
 use std::fs;

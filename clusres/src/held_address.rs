@@ -1,8 +1,8 @@
-//! An address that one node has: what the types IP Address and IPv6 Address have in common.
+//! An address held by one node: code shared by the IP Address and IPv6 Address types.
 //!
-//! Duplicate detection, which the real types do by asking the network, is a claim in the shared directory: one living
-//! process of the cluster may have an address. One that the computer has already is used as it is; any other is added to a real
-//! interface with the system's own command, if this process may do that ([`crate::lent_address`]).
+//! The real types detect duplicates by probing the network; here one live process holds a claim in the shared
+//! directory. An address the machine already has is used as is; any other is added to a real interface with the system
+//! command, privileges permitting ([`crate::lent_address`]).
 
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};

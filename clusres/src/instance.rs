@@ -1,4 +1,4 @@
-//! What every instance of a built-in type keeps from Open: its context, where it is, and who it is.
+//! What every instance of a built-in type keeps from Open: its context, location and identity.
 
 use std::path::PathBuf;
 

@@ -1,6 +1,6 @@
 //! Adds an address to a real network interface and removes it again, with the system's own commands. Only for addresses
-//! outside of 127.0.0.0/8, and only with the privilege to do so; the loopback network needs neither. Of IPv6 each computer has
-//! one loopback address, `::1`; further ones can be added to the loopback interface.
+//! outside 127.0.0.0/8, and only with the privilege to do so; the loopback network needs neither. In IPv6 each computer
+//! has one loopback address, `::1`; further ones can be added to the loopback interface.
 
 use std::io;
 use std::net::{IpAddr, Ipv6Addr, UdpSocket};

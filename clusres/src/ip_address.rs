@@ -1,7 +1,7 @@
 //! IP Address: an address that follows its group from node to node (reference 09.2).
 //!
-//! All of 127.0.0.0/8 is there for everybody on Linux, so such an address needs no privilege and several nodes on one machine can
-//! each have their own (see [`crate::held_address`]).
+//! All of 127.0.0.0/8 is open to all users on Linux, so such an address needs no privilege and several nodes on one
+//! machine can each have their own (see [`crate::held_address`]).
 
 use resapi::codes::win32;
 use resapi::{Context, Failure, Progress, Property, ResourceClass, ResourceType};

@@ -1,8 +1,9 @@
-//! IPv6 Address: the same as IP Address for the longer kind (reference 09.2).
+//! IPv6 Address: the IPv6 counterpart of IP Address (reference 09.2).
 //!
-//! The real type makes its address of the network of the cluster. Here that is one of this machine, so the address is given: `::1`,
-//! which every computer has once, or one that is added to an interface (see [`crate::held_address`]); `Interface` set to `lo`
-//! makes it a further loopback address. Adding one takes root, or a network namespace of one's own.
+//! The real type derives its address from the cluster network. Here that network is local, so the address is
+//! configured: `::1`, which every computer has once, or one that is added to an interface (see
+//! [`crate::held_address`]); `Interface` set to `lo` makes it a further loopback address. Adding one needs root or a
+//! private network namespace.
 
 use resapi::{Context, Failure, Progress, Property, ResourceClass, ResourceType};
 

@@ -1,8 +1,8 @@
 //! An address that was added to a real interface, where other computers reach it.
 //!
-//! The system has it for seconds at a time, and a thread asks for more again and again. So an address whose resource was killed or
-//! frozen goes away by itself, before another node takes it. The neighbours are told at once that it has moved (gratuitous ARP):
-//! they remember for minutes which computer had it before.
+//! The address has a lifetime of seconds and a thread keeps renewing it, so if its resource is killed or frozen it
+//! expires before another node takes it. A gratuitous ARP announces the move at once, because neighbours cache the
+//! previous owner for minutes.
 
 use std::net::IpAddr;
 use std::process::{Command, Stdio};

@@ -2,17 +2,18 @@
 //! Linux and macOS without root; every other type of the real cluster is there too, and simulated ([`TYPES`] has them all).
 //!
 //! They are ordinary users of the portable trait in `resapi` and get nothing from the Resource Monitor that other
-//! resource libraries do not get, with three exceptions that a monitor must see to:
+//! resource libraries do not get, with three exceptions that a monitor must handle:
 //!
-//! - It links them instead of loading a file: `clusres.dll` and `clusres2.dll` mean [`STARTUP`], and [`TYPES`] says what
-//!   there is.
-//! - It says where it is with [`place::settle`] (or the environment), and who a resource is with [`place::opening`].
-//! - Its executable is also the guard of applications: called as `<exe> guard ...` it runs [`guard::main`].
+//! - It links them instead of loading a file: `clusres.dll` and `clusres2.dll` mean [`STARTUP`], and [`TYPES`] lists
+//!   the types.
+//! - It sets its location with [`place::settle`] (or the environment), and a resource's identity with
+//!   [`place::opening`].
+//! - Its executable is also the application guard: called as `<exe> guard ...` it runs [`guard::main`].
 //!
 //! One file per type. Below them: [`application`] and [`guard`] keep a program, and what it starts, from outliving its
-//! monitor, and [`processes`] says which belong together; `claim` and [`tables`] are names and addresses that one process
-//! of the cluster may have; `reservation`, `reservation_store`, `ownership` and `quorum` are who owns a disk, [`device`] is
-//! where it lies. [`private`] makes what others must not see.
+//! monitor, and [`processes`] finds related processes; `claim` and [`tables`] are names and addresses held by one
+//! process at a time; `reservation`, `reservation_store`, `ownership` and `quorum` decide who owns a disk, and
+//! [`device`] locates it. [`private`] creates owner-only files.
 #![forbid(unsafe_code)]
 
 mod address;

@@ -1,7 +1,8 @@
-//! Local Quorum: the quorum resource of a cluster with one node, which needs no disk that others see (reference 09.2).
+//! Local Quorum: the quorum resource of a single-node cluster, which needs no shared disk (reference 09.2).
 //!
-//! The first node that arbitrates for it has it for good. Any other node hears whose it is: two nodes that both had a quorum of their
-//! own would be two clusters. So it lies in the shared directory, unlike the real one, which nobody but its node can see.
+//! The first node to arbitrate owns it permanently. Other nodes are told who the owner is, since two nodes with
+//! separate quorums would be two clusters. So it is stored in the shared directory, whereas the real one is private to
+//! its node.
 
 use std::path::PathBuf;
 

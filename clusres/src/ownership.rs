@@ -1,8 +1,9 @@
-//! Owning a shared disk or share in real time: challenges for it, defends it on a thread of its own, hears when it is lost.
+//! Real-time ownership of a shared disk or share: challenges for it, defends it on a dedicated thread, detects its
+//! loss.
 //!
-//! The rules are in [`crate::reservation`]; this file lends them a steady clock, a thread and a way to stop. Used by the
+//! The rules are in [`crate::reservation`]; this file adds a monotonic clock, a thread and a way to stop. Used by the
 //! Physical Disk and the File Share Witness. `acquire` blocks; every other method may be called meanwhile, and
-//! `release` ends it.
+//! `release` cancels it.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};

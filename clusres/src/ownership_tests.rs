@@ -1,4 +1,4 @@
-//! Owning a disk in real time: one owner, challenges, losses, and what is said about them.
+//! Real-time disk ownership: exclusivity, challenges, losses and how they are reported.
 
 use super::*;
 use std::sync::mpsc;

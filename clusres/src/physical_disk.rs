@@ -1,8 +1,9 @@
 //! Physical Disk: a folder that all nodes see and one node at a time owns (reference 09.2, 07.4).
 //!
-//! Ownership is a persistent reservation that lies on the disk itself (see [`crate::reservation`]). Online and Arbitrate
-//! challenge for it and then defend it every `DiskArbInterval`; Offline, Release and Terminate give it up. A node that loses
-//! it against its will fails the resource (event 1038) and, when the disk is the quorum resource, tells the Cluster service.
+//! Ownership is a persistent reservation stored on the disk itself (see [`crate::reservation`]). Online and Arbitrate
+//! challenge for it and then defend it every `DiskArbInterval`; Offline, Release and Terminate give it up. A node that
+//! loses it involuntarily fails the resource (event 1038) and, when the disk is the quorum resource, tells the Cluster
+//! service.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,10 +1,10 @@
-//! Where this monitor lives: its node, the directory that all nodes share, the directory of this node alone, and the
-//! program that guards applications.
+//! The monitor's environment: its node, the shared directory, the node's own directory and the application guard
+//! program.
 //!
-//! A resource type is written for one computer and learns from its surroundings on which one it runs. On Windows that
-//! is the computer name and the disks that are attached; here it is a [`Surroundings`]. A monitor says it once, with
-//! [`settle`] or by the environment variables below, before it opens the first resource. An instance keeps the place
-//! in which it was opened. A process that plays several nodes (a test) uses [`within`] around each Open.
+//! A resource type learns from its environment which computer it runs on: on Windows from the computer name and
+//! attached disks, here from a [`Surroundings`]. A monitor sets it once, with [`settle`] or the environment variables
+//! below, before opening any resource. An instance keeps the one it was opened with. A test that simulates several
+//! nodes wraps each Open in [`within`].
 
 use std::cell::RefCell;
 use std::ffi::OsString;

@@ -1,5 +1,5 @@
-//! Folders and files that are nobody's but their owner's. What a node keeps would tell another user of this computer how to
-//! become it, and what its monitors run with the owner's rights.
+//! Owner-only folders and files. A node's data would let another local user impersonate it, and shows what its monitors
+//! run with the owner's privileges.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::io;

@@ -1,5 +1,5 @@
-//! The probe port of an IP Address: a listener that load balancers ask which node owns the address. Whoever connects is
-//! greeted with a closed connection; that it could connect is the answer.
+//! The probe port of an IP Address, which load balancers use to find the owner node. Connections are closed at once; a
+//! successful connect is the answer.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};

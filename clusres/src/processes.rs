@@ -1,13 +1,12 @@
-//! What the system tells of processes: when they were born, and which belong together.
+//! Process information from the OS: start times, and which processes are related.
 //!
-//! The number of a process is given out again; with the moment of its birth it means one process for ever. A program can
-//! leave its process group and its session, close every file that it has inherited and lose its parent: that is what a
-//! daemon does. Two things it keeps, and Linux shows both in `/proc`:
+//! PIDs are reused, but a PID plus a start time is unique. A daemon leaves its process group and session, closes its
+//! inherited files and loses its parent. It keeps two things, both visible in `/proc` on Linux:
 //!
-//! - the *environment* that it was started with, which it hands on to what it starts, unless somebody clears it;
+//! - the *environment* that it was started with, which its children inherit unless it is cleared;
 //! - an *ancestor*: below a guard an orphan becomes a child of the guard (see [`crate::guard`]).
 //!
-//! Other systems do not show this to everybody; nothing is found there.
+//! Other systems restrict this information; nothing is found there.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,7 +1,7 @@
-//! A program that a resource consists of: the resource is online as long as it runs.
+//! The program behind a resource: the resource is online as long as it runs.
 //!
-//! It runs under a guard (see [`crate::guard`]), in a process group of its own; its output goes to the cluster log line by
-//! line; its end is reported at once.
+//! It runs under a guard (see [`crate::guard`]), in its own process group; its output goes to the cluster log line by
+//! line; its exit is reported at once.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! A name in the table of names, held by one resource: what the types Network Name and Distributed Network Name have in common.
+//! A name table entry held by one resource: code shared by the Network Name and Distributed Network Name types.
 //!
 //! There is no DNS or NetBIOS to register with. A name is a claim in the shared directory, and the Cluster service answers
 //! look-ups from the names that are claimed (see [`crate::tables`]).

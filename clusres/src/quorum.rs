@@ -1,5 +1,5 @@
-//! What the two quorum-capable types have in common: one ownership, asked for by Online and by Arbitrate, and two that want
-//! to hear when it is lost: the resource (it fails) and the Cluster service (it has lost quorum).
+//! Code shared by the two quorum-capable types. Online and Arbitrate acquire the same ownership, and its loss is
+//! reported to both the resource (it fails) and the Cluster service (it has lost quorum).
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -1,16 +1,16 @@
-//! Who owns a shared disk: persistent reservations as a pure state machine (reference 07.4). No clock, file or thread in
-//! here; [`crate::reservation_store`] keeps the record, [`crate::ownership`] lends time and threads.
+//! Shared disk ownership: persistent reservations as a pure state machine (reference 07.4). No clock, file or thread in
+//! here; [`crate::reservation_store`] keeps the record, [`crate::ownership`] adds time and threads.
 //!
 //! Every node that wants the disk registers a key. One registrant may reserve it and becomes the *holder*. The holder
-//! defends: it raises a counter in the record once per interval. A challenger cannot ask the holder, it can only watch:
-//! when the counter stands still for more than twice the interval, the holder is dead or cut off, and the challenger
+//! defends by incrementing a counter in the record once per interval. A challenger cannot ask the holder, it can only
+//! watch: when the counter stalls for more than twice the interval, the holder is dead or cut off, and the challenger
 //! preempts it. Three rules make that safe:
 //!
 //! 1. Clocks are never compared. The challenger measures, on its own clock, how long the record did not change.
-//! 2. A holder that could not defend for two intervals counts itself as the loser ([`Defence::is_lost`]), before
-//!    the earliest moment at which a challenger may preempt ([`challenge_wait_ms`]).
-//! 3. Taking, defending and preempting name the record they were decided on; the store refuses a change that was decided
-//!    on an older one.
+//! 2. A holder that could not defend for two intervals considers the disk lost ([`Defence::is_lost`]), before the
+//!    earliest moment at which a challenger may preempt ([`challenge_wait_ms`]).
+//! 3. Taking, defending and preempting name the record they are based on; the store refuses a change based on a stale
+//!    one.
 
 use std::collections::BTreeMap;
 

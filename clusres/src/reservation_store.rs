@@ -1,10 +1,10 @@
-//! Where a [`Reservation`] lies: a small folder on the shared disk itself, in which every version of the record is a file of
-//! its own, named by its serial number.
+//! Stores a [`Reservation`] in a small folder on the shared disk, one file per version of the record, named by serial
+//! number.
 //!
-//! A change is made by publishing version n + 1 under a name that must not exist yet; of two changes decided on the same
-//! version only one succeeds. There is no lock that a stopped process could keep: a process that was frozen in the middle
-//! of a change wakes up to find its number taken, or far behind, and its change refused. (With a lock file, a frozen
-//! holder would have made the disk unavailable to everybody, which is the very case that reservations exist for.)
+//! A change publishes version n + 1 under a name that must not exist yet, so only one of two changes based on the same
+//! version succeeds. There is no lock: a process frozen in mid-change resumes to find its number taken or obsolete, and
+//! its change refused. (With a lock file a frozen holder would block the disk for everyone, the very case reservations
+//! exist for.)
 
 use std::fs;
 use std::io::{self, Read};

@@ -1,9 +1,9 @@
-//! Samba's `smbd` as the server of one File Server: where it lies, what it is told, and who may log in.
+//! Samba's `smbd` for one File Server: its location, configuration and authentication.
 //!
-//! It runs as whoever runs the cluster, with a folder, an address and accounts of its own, beside any other Samba of this machine.
-//! Its shares are files in that folder, which the File Share resources write and take away while it runs.
+//! It runs as the cluster's user, with its own folder, address and accounts, alongside any other local Samba. Shares
+//! are files in that folder, which File Share resources add and remove at run time.
 //!
-//! Nobody is let in without a password: loopback is open to all users of a computer. One is made per cluster and lies in
+//! A password is always required: loopback is open to all users of a computer. One is generated per cluster and kept in
 //! [`LOGIN_FILE`], in the form that `smbclient -A` and `mount.cifs -o credentials=` read.
 
 use std::collections::hash_map::DefaultHasher;

@@ -1,7 +1,7 @@
-//! Services of this machine: `services/<ServiceName>.service` in the shared directory, written as systemd writes its units, so
-//! that the one of a package can be copied there.
+//! Native services: `services/<ServiceName>.service` in the shared directory, in systemd unit format, so a package's
+//! unit can be copied there.
 //!
-//! The cluster starts and stops the program itself, so of a unit counts what says how to start it: `ExecStart`,
+//! The cluster starts and stops the program itself, so only the start settings are used: `ExecStart`,
 //! `WorkingDirectory` and `Environment` in the section `[Service]`. The program has to stay in the foreground.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! Disks and shares are folders. An absolute path is the user's own and has to exist, as a disk has to be connected; a
-//! relative one lies in the shared directory of the cluster and is made when it is first needed.
+//! Disks and shares are folders. An absolute path is user-managed and has to exist, as a disk has to be connected; a
+//! relative one is in the cluster's shared directory and is created on first use.
 
 use std::fs;
 use std::io;

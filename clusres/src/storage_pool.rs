@@ -1,7 +1,7 @@
 //! Storage Pool: a folder of virtual disks that one node at a time owns. Each is a Physical Disk that depends on the pool, with a
 //! `DiskPath` below it: `pool1/disk1`.
 //!
-//! Ownership is a reservation as that of a disk (see [`crate::reservation`]).
+//! Ownership is a reservation, as for a disk (see [`crate::reservation`]).
 
 use std::path::PathBuf;
 

@@ -71,7 +71,7 @@ pub struct VoterView {
     pub up: bool,
     /// How long ago the answering node last heard it, ms; 0 for itself, null for never.
     pub heard_ms: Option<u64>,
-    /// Why its vote is inactive; null if it is active.
+    /// Why its vote is inactive; null if active.
     pub why: Option<String>,
 }
 
@@ -98,7 +98,7 @@ pub struct WitnessView {
     pub since_ms: Option<u64>,
     /// The responding node's partition can use it, as far as that node knows.
     pub healthy: bool,
-    /// Why its vote is inactive; null if it is active.
+    /// Why its vote is inactive; null if active.
     pub why: Option<String>,
 }
 

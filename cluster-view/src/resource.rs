@@ -34,7 +34,7 @@ pub struct ResourceView {
     pub depends_on: Vec<String>,
     /// The nodes that may host it.
     pub possible_owners: Vec<String>,
-    /// 1: keep online, 0: offline, null: follow group.
+    /// 1: keep online, 0: offline, null: inherit.
     pub persistent_state: Option<u32>,
     /// 0 do not restart, 1 restart, 2 restart and then fail over.
     pub restart_action: u32,

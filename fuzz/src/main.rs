@@ -1,8 +1,8 @@
 //! Runs the targets for a bounded time: `wolfden-fuzz [--seconds N] [--seed N] [TARGET...]`, or one target with one input:
 //! `wolfden-fuzz --input HEX TARGET`.
 //!
-//! Exit code 0: nothing was found. 1: an input broke a promise; the line that gives the same input again is printed. 2: the
-//! words on the command line mean nothing.
+//! Exit code 0: nothing found. 1: an input violated an invariant; a command to reproduce it is printed. 2: invalid
+//! arguments.
 #![forbid(unsafe_code)]
 
 use std::num::NonZero;

@@ -1,4 +1,4 @@
-//! Inputs from seeds: a few changes to one of them, or to two of them together.
+//! Generates inputs by mutating one seed or combining two.
 
 /// Longest input, in bytes.
 const MOST_BYTES: usize = 4_096;

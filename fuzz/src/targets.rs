@@ -1,4 +1,4 @@
-//! The readers, each with its seeds and with what must hold for every input.
+//! The parsers under test, each with its seeds and invariants.
 
 use clusreg::{FileTime, Hive, reg_text};
 use cluster_config::cluster_of;

@@ -7,17 +7,17 @@
 //! - [`abi`]: types, structures, function pointer types, function tables.
 //! - [`codes`]: control codes and Win32 error numbers, with their names.
 //! - [`property_list`]: the binary format of properties, safe against any bytes.
-//! - [`host`]: what a portable resource library asks of whoever loaded it (cluster registry, events).
+//! - [`host`]: what a portable resource library asks of its host (cluster registry, events).
 //! - [`guard`]: which calls a resource DLL should not make, and how they are noticed.
 //! - [`export`]: how libraries export functions to C programs.
 //! - [`log_event`]: a C-variadic `LogEvent` that ends in a plain Rust function.
-//! - [`property_table`]: what a resource type says of its properties, and the rules that follow.
-//! - `rpc`, `session` and `access` (a feature): what programs that call clusapi say to the Cluster service, whom they ask, and how
-//!   they find it and get in.
+//! - [`property_table`]: a resource type's property declarations, and the rules that follow.
+//! - `rpc`, `session` and `access` (a feature): the clusapi client protocol, node selection, discovery and
+//!   authentication.
 //! - [`wide`]: UTF-16 strings as they cross the interface.
 //!
-//! The header files for C authors are in `include/`; the tests hold them, this crate and the published
-//! bindings of the real headers against each other.
+//! The header files for C authors are in `include/`; the tests check them, this crate and the published bindings of the
+//! real headers against each other.
 
 pub mod abi;
 #[cfg(feature = "rpc")]

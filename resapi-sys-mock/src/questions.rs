@@ -1,4 +1,4 @@
-//! Questions that programs of the cluster API have in common, whether they come through libclusapi or as foreign clients.
+//! Cluster API queries shared by libclusapi and third-party clients.
 
 use crate::codes::win32::{
     ERROR_CLUSTER_CANNOT_RETURN_PROPERTIES, ERROR_FILE_NOT_FOUND, ERROR_SUCCESS, RPC_S_CALL_FAILED,

@@ -1,12 +1,12 @@
-//! Connections to a cluster: from whom an answer is had, and what happens when a node does not answer.
+//! Connections to a cluster: node selection, and what happens when a node does not respond.
 //!
-//! A [`Session`] belongs to a cluster handle and all handles that came from it. It knows the nodes of the cluster and keeps
-//! the connections that are not in use; a call takes one, or makes a new one, so that threads do not wait for each other.
-//! When a node is gone, or says that it has no contact with a majority, the next one is asked.
+//! A [`Session`] belongs to a cluster handle and all handles that came from it. It knows the nodes of the cluster and
+//! pools idle connections; a call takes one, or makes a new one, so that threads do not wait for each other. When a
+//! node is gone, or says that it has no contact with a majority, the next one is asked.
 //!
-//! What changes something ends in one of three ways, and the code says which, as the RPC of Windows does: done; not done, with
-//! nothing changed; or nobody can say (1726 when the connection broke after the question was sent, 1460 when the cluster did
-//! not agree in time). The last is never asked again by itself.
+//! As in Windows RPC, the result code of a change gives one of three outcomes: done; not done, with nothing changed; or
+//! unknown (1726 if the connection broke after the request was sent, 1460 if the cluster did not commit in time). The
+//! last is never retried automatically.
 
 use std::io::ErrorKind;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
-//! Virtual time: how a host that need not wait makes [`Progress::wait`](crate::Progress::wait) last as long as it says.
+//! Virtual time: lets a host control how long [`Progress::wait`](crate::Progress::wait) takes.
 //!
-//! The host enters a [`Clock`] for a resource before it calls `Open`, moves it on when nothing else is left to be done, and sees
-//! by [`Clock::wakes_at`] whether the resource sleeps. A resource without a clock waits in the time of the system.
+//! The host registers a [`Clock`] for a resource before `Open`, advances it when idle, and checks [`Clock::wakes_at`]
+//! to see whether the resource is sleeping. A resource without a clock waits in real time.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};

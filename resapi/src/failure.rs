@@ -1,4 +1,4 @@
-//! Why a resource could not do what it was asked: an error number and a sentence.
+//! Why a resource could not do what it was asked: an error code and a message.
 
 use std::fmt;
 

@@ -31,10 +31,10 @@
 //! }
 //! ```
 //!
-//! The parts, in the order in which one meets them: [`ResourceType`] and [`Property`]; [`Context`], [`Properties`],
-//! [`Log`], [`FailureNotice`] and [`RegistryKey`], which a resource is given in `open`; [`Progress`] and [`Failure`]
-//! for `online` and `offline`; [`testing`] for unit tests without a cluster. The door between the trait and the C
-//! ABI is one module, and the only one with unsafe code.
+//! The parts, in the order you meet them: [`ResourceType`] and [`Property`]; [`Context`], [`Properties`], [`Log`],
+//! [`FailureNotice`] and [`RegistryKey`], which a resource is given in `open`; [`Progress`] and [`Failure`] for
+//! `online` and `offline`; [`testing`] for unit tests without a cluster. The layer between the trait and the C ABI is
+//! one module, and the only one with unsafe code.
 #![deny(unsafe_code)]
 
 #[doc(hidden)]

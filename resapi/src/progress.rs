@@ -1,4 +1,4 @@
-//! A running `online` or `offline`: reporting progress, and hearing that it should stop.
+//! A running `online` or `offline`: reporting progress, and detecting a stop request.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{JoinHandle, ThreadId};

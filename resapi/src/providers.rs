@@ -1,4 +1,4 @@
-//! What a resource depends on, as its own key says, and how it is recognised in the tables of the cluster.
+//! A resource's dependencies, read from its key, and how they are matched in the cluster's tables.
 //!
 //! The key of a resource holds `DependencyExpression`, such as `([id] or [id]) and [id]` (reference 03.1, 03.4). A resource
 //! library sees nothing of other resources but what they publish themselves, so a Network Name finds its addresses, and an

@@ -1,6 +1,6 @@
-//! The portable trait: one resource type, its facts as constants and its life as methods.
+//! The portable trait: a resource type's attributes as constants, its lifecycle as methods.
 //!
-//! # The life of a resource
+//! # Resource lifecycle
 //! ```text
 //! open -> (arbitrate) -> online -> looks_alive / is_alive ... -> offline -> close
 //!                           |              |                        |
@@ -11,8 +11,8 @@
 //! why all of them take `&self`. Different resources of the same type run at the same time, so statics must be
 //! shared with care (reference 01.3).
 //!
-//! `online` and `offline` may block: they run on a worker thread of their own, while the cluster was told 997
-//! (pending). All other methods run on the monitor's thread and should return within 300 ms.
+//! `online` and `offline` may block: they run on their own worker thread, and the cluster gets 997 (pending). All other
+//! methods run on the monitor's thread and should return within 300 ms.
 
 use resapi_sys_mock::abi;
 

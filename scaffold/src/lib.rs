@@ -1,7 +1,7 @@
-//! New projects for resource types: names and templates in, files out. Whoever calls it writes them.
+//! New projects for resource types: names and templates in, files out. The caller writes them.
 //!
-//! A project holds all that it needs in the folder `wolfden`: the crates and headers that it is built with, and the cluster in
-//! virtual time that it is tested in. So it builds in any folder and on any build server.
+//! A project is self-contained: its `wolfden` folder holds the crates and headers it builds with, and the virtual-time
+//! cluster it is tested in. So it builds in any folder and on any build server.
 #![forbid(unsafe_code)]
 
 mod sources;

@@ -1,8 +1,8 @@
-//! The host of the real resources: it plays the calls that the engines make, and tells them what became of each.
+//! Hosts the real resources: executes the engines' calls and reports each result.
 //!
-//! The world gives it a turn after everything that happens. A turn ends when no code of a resource needs real time any more: it
-//! has returned, sleeps in `Progress::wait`, waits for the cluster registry, or has used up our patience. One resource plays at a
-//! time, so that the same test gives the same log.
+//! The simulation gives it a turn after every event. A turn ends when no resource code needs real time: it has
+//! returned, is sleeping in `Progress::wait`, is waiting for the cluster registry, or has timed out. Resources run one
+//! at a time, so a test always produces the same log.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -53,11 +53,11 @@
 //! ```
 //!
 //! # What is real and what is not
-//! The code of a resource runs in the program of the test, on real files and sockets, once for each node. Time stands still while
-//! it works, and goes on while it sleeps in `Progress::wait`; a `std::thread::sleep` is waited for in earnest
-//! ([`Cluster::patience`]). A crash takes the test along, and a call that never returns leaves its thread behind. When a node dies,
-//! its resources are terminated and closed, because code cannot vanish from a running program. For the rest there is a cluster of
-//! real processes: `cluster demo`.
+//! Resource code runs in the test process, on real files and sockets, once per node. Virtual time stops while it runs
+//! and advances while it sleeps in `Progress::wait`; `std::thread::sleep` takes real time ([`Cluster::patience`]). A
+//! crash kills the test, and a call that never returns leaks its thread. When a node dies, its resources are terminated
+//! and closed, because code cannot vanish from a running process. For anything else, use a cluster of real processes:
+//! `cluster demo`.
 //!
 //! Types in C, C++ and other languages: [`Cluster::with_library`], or a [story] and the program `wolfden-test`.
 //!

@@ -1,4 +1,4 @@
-//! Calls of resource libraries on the cluster registry: reads from the state of their node, writes through the cluster.
+//! Cluster registry calls from resource libraries: reads from the state of their node, writes through the cluster.
 
 use clusreg::{Batch, Hive, Value, ValueType};
 use cluster_engine::state::{Answer, Command};

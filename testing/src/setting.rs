@@ -1,4 +1,4 @@
-//! Values of properties, from whatever a test has at hand.
+//! Converts a test's Rust values to property values.
 
 use std::path::{Path, PathBuf};
 

@@ -12,8 +12,9 @@
 //! expect event 1135
 //! ```
 //!
-//! `resource`, `set` for private properties, `fault` and `repair` are lines of stories alone; all others are those of a scenario
-//! after its `begin` (`cluster scenario forms` names them). `{dir}` is an empty folder that is removed at the end.
+//! `resource`, `set` for private properties, `fault` and `repair` exist only in stories; all other lines are those of a
+//! scenario after its `begin` (`cluster scenario forms` lists them). `{dir}` is an empty folder that is removed at the
+//! end.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
-//! `cargo xtask install` and `cargo xtask deb`: Wolfden as people install programs.
+//! `cargo xtask install` and `cargo xtask deb`: installing and packaging Wolfden.
 //!
-//! All programs and libraries lie in `lib/wolfden`, because a monitor looks for libraries beside the executable; what others look
-//! for elsewhere are links to there. The tree can be moved: nothing in it knows where it is.
+//! All programs and libraries go in `lib/wolfden`, because a monitor looks for libraries next to the executable; files
+//! expected elsewhere are links to it. The tree is relocatable.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,12 +1,13 @@
-//! Commands of the project's own, beside those of cargo.
+//! Project-specific cargo commands.
 //!
 //! `cargo xtask windows` builds the part of Wolfden that is a Windows program, from the same sources as the rest: the
-//! Resource Monitor that hosts Windows resource DLLs under Wine, and the libraries of the cluster API that such DLLs and
-//! administration programs import. The result lies in `windows` beside the executable `cluster`, where the service looks.
+//! Resource Monitor that hosts Windows resource DLLs under Wine, and the libraries of the cluster API that such DLLs
+//! and administration programs import. The result goes in `windows` beside the executable `cluster`, where the service
+//! looks.
 //!
 //! `cargo xtask tables` makes code and headers from the tables of the reference.
 //!
-//! `cargo xtask bench` measures how fast everything is, beside other programs that do the same.
+//! `cargo xtask bench` benchmarks Wolfden against comparable programs.
 //!
 //! `cargo xtask install` and `cargo xtask deb` make what people install: programs, headers, libraries, manual pages.
 #![forbid(unsafe_code)]

@@ -1,6 +1,6 @@
-//! `cargo xtask tables`: code and headers that say again what the tables of the reference say, made from those tables.
+//! `cargo xtask tables`: generates code and headers from the reference tables.
 //!
-//! Whoever corrects a row of `docs/reference/data` runs this and commits the result; a test fails while a file is stale.
+//! After editing `docs/reference/data`, run this and commit the result; a test fails while a file is stale.
 
 use std::fmt::Write as _;
 use std::fs;

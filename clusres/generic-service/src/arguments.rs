@@ -1,4 +1,4 @@
-//! The words of the property StartupParameters.
+//! Splits StartupParameters into arguments.
 
 /// Splits at blanks; double quotation marks keep blanks together, and are not part of a word. A mark that is not closed
 /// reaches to the end.

@@ -1,8 +1,8 @@
-//! The command line by which a service is started under a network name.
+//! The command line that starts a service under a network name.
 //!
-//! A service finds the name in its environment (reference 09.2). The service control manager of Windows takes the environment from
-//! the key of the service; that of Wine does not. So for the moment of the start the command of the service is one of the
-//! monitor's executable, which sets the environment and runs the real command behind it.
+//! A service reads the name from its environment (reference 09.2). The Windows service control manager takes the
+//! environment from the service's key; Wine's does not. So during startup the service's command points to the monitor
+//! executable, which sets the environment and runs the real command.
 
 /// The word that makes the monitor's executable run a service. The network name follows, then ` -- ` and the real command.
 pub const WORD: &str = "--service-as";

@@ -1,13 +1,14 @@
-//! The resource type Generic Service: a service of Windows that the service control manager starts and stops (reference 09).
+//! The Generic Service resource type: a Windows service that the service control manager starts and stops
+//! (reference 09).
 //!
-//! It is built into the monitor that is a Windows program, because that is where services are: each node has a service control
-//! manager of its own in its private Windows. The service must be installed on every node, and must not start by itself.
+//! It is built into the Windows monitor: each node has its own service control manager in its Wine prefix. The service
+//! must be installed on every node and must not start automatically.
 //!
-//! What a former life has left running is stopped before the service is started: a resource starts what it owns. Whether the
-//! service lives is what its service control manager says *and* what its process does, because the manager of Wine goes on to
-//! call a service running whose process was ended.
+//! An instance left by a previous incarnation is stopped first: a resource starts what it owns. Health checks look at
+//! the service control manager *and* the process, because Wine still reports a service as running after its process is
+//! killed.
 //!
-//! On other systems the library has only what can be tested there.
+//! On other systems only the testable parts are built.
 #![forbid(unsafe_code)]
 
 pub mod arguments;

@@ -1,4 +1,4 @@
-//! Where the monitor is, and what of the system the type needs and the safe crates do not have. The monitor says both once.
+//! The monitor's location, and the system functions that the safe crates lack. The monitor supplies both once.
 
 use std::path::PathBuf;
 use std::sync::OnceLock;

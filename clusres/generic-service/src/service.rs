@@ -1,4 +1,4 @@
-//! The life of a service as a resource.
+//! Lifecycle of a service resource.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! A guard on its own, for processes that host built-in types without being a Resource Monitor, and for trying a guard
+//! A standalone guard, for processes that host built-in types without being a Resource Monitor, and for trying a guard
 //! by hand:
 //!
 //! - `clusres-guard guard --pid-file FILE -- PROGRAM...` is the guard that [`clusres::guard`] describes.

@@ -1,8 +1,9 @@
-//! The script engine of Windows, for scripts in VBScript and JScript: a program under Wine that has loaded one script and runs its
-//! functions when it is asked (`xtask/windows/scripthost.c`, where the lines between the two are described).
+//! The Windows script engine for VBScript and JScript: a program under Wine that loads one script and runs its
+//! functions on request (`xtask/windows/scripthost.c` describes the protocol).
 //!
-//! A script stays loaded from Online until Close, so its variables live as long as the resource is online. What it does with its
-//! `Resource` comes back here: log lines, and private properties, which are read and written in the registry at once.
+//! A script stays loaded from Online until Close, so its variables live as long as the resource is online. Calls on its
+//! `Resource` object are handled here: log lines, and private properties, which are read and written in the registry at
+//! once.
 
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -1,9 +1,8 @@
-//! What a program has left behind when it ended.
+//! Processes that outlive a program.
 //!
-//! On Linux the guard is a *subreaper*: whoever loses its parent below it is handed to it, whatever session or process group
-//! it is in and whatever files it has closed. So all that is left of the program are the guard's children and what is below
-//! them, and when nobody is left the system says so. Elsewhere an orphan goes to the first process of the system, and only
-//! the program's process group is known.
+//! On Linux the guard is a *subreaper*: orphaned descendants are reparented to it, whatever their session, process
+//! group or open files. So all remaining processes descend from the guard, and the OS reports when none is left.
+//! Elsewhere orphans go to init, and only the program's process group is known.
 
 use std::thread;
 use std::time::{Duration, Instant};

@@ -1,7 +1,8 @@
-//! Types that nothing here can do for real, so that the configuration of a real cluster can be loaded, looked at and failed over.
+//! Simulated types, so that a real cluster's configuration can be loaded, inspected and failed over.
 //!
-//! A simulated resource does nothing and says that it is well. Its type has the class, the required dependencies and the private
-//! properties of the real one, and says `(simulated)` in its display name. Types of other makers are [`Stranger`]s.
+//! A simulated resource does nothing and reports itself healthy. Its type has the class, the required dependencies and
+//! the private properties of the real one, and says `(simulated)` in its display name. Third-party types are
+//! [`Stranger`]s.
 
 mod stranger;
 mod table;

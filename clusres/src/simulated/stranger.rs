@@ -1,8 +1,8 @@
-//! A resource of a type that nobody here has heard of: it is online when it is wanted online, and nothing else happens.
+//! A resource of an unknown type: it comes online on request and does nothing else.
 //!
-//! The configuration of a real cluster names types of other makers, whose libraries are not here. Registered with the library
-//! [`SIMULATED_DLL_NAME`](crate::SIMULATED_DLL_NAME), such a type has resources that can be looked at, failed and moved like any other.
-//! They keep whatever private properties they are given.
+//! The configuration of a real cluster names third-party types whose libraries are unavailable. Registered with the
+//! library [`SIMULATED_DLL_NAME`](crate::SIMULATED_DLL_NAME), such a type has resources that can be inspected, failed
+//! and moved like any other. They keep whatever private properties they are given.
 
 use resapi::{Context, Failure, Progress, ResourceType};
 

@@ -1,4 +1,4 @@
-//! What cluster.exe prints. Scripts cut its columns out, so a line in the old syntax is answered in them (reference 10.1).
+//! The output format of cluster.exe. Scripts parse its columns, so commands in the old syntax use it (reference 10.1).
 
 use cluster_api::rpc::Kind;
 use serde_json::Value;

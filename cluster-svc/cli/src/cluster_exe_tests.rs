@@ -1,4 +1,4 @@
-//! Old scripts: what each of their lines prints here, and the name of the cluster in front.
+//! Legacy scripts: the output of each command, and a leading cluster name.
 
 use clap::Parser;
 use expect_test::expect_file;

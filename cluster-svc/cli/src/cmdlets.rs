@@ -1,6 +1,6 @@
-//! The cmdlets of the PowerShell module FailoverClusters (reference 10.2), each with what stands for it here.
+//! The cmdlets of the PowerShell module FailoverClusters (reference 10.2), each with its equivalent here.
 //!
-//! `docs/parity.md` is made from this table, and the examples of the help pages come from it as well.
+//! `docs/parity.md` and the help page examples are generated from this table.
 
 /// A PowerShell cmdlet and its equivalent here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
-//! States in colour: what is well is green, what has failed is red, what is on its way is yellow.
+//! Colours for states: green for healthy, red for failed, yellow for pending.
 //!
-//! The text is coloured after it was laid out, by the columns of its tables, so that no command knows of it and a name is never
-//! taken for a state.
+//! Colour is applied after layout, by table column, so commands are unaware of it and a name is never mistaken for a
+//! state.
 
 /// Columns that have states in them.
 const COLUMNS: &[&str] = &["State", "Status", "Process"];

@@ -1,4 +1,4 @@
-//! Whole commands against a hand-made cluster: what they print, and what comes of them.
+//! Complete commands against a fixture cluster: their output and effects.
 
 use std::cell::RefCell;
 use std::io::Write;

@@ -1,6 +1,6 @@
-//! Names for the shell: the objects of the running cluster that can stand where the cursor is.
+//! Shell completion for the names of objects in the running cluster.
 //!
-//! The grammar is completed by the scripts that clap makes. Each of them gets a few lines more, which ask `cluster complete`.
+//! The scripts that clap generates complete the grammar. A few lines added to each call `cluster complete`.
 
 use clap_complete::Shell;
 

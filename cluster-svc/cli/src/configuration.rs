@@ -1,7 +1,7 @@
 //! `cluster export`, `cluster apply` and `cluster import`.
 //!
-//! What a document means is known by `cluster-config`. To apply one takes several requests when something has to come to rest in
-//! between: a resource is offline before it is deleted, a witness is online before it votes.
+//! `cluster-config` interprets the document. Applying it takes several requests if something must settle in between: a
+//! resource must be offline before it is deleted, a witness online before it votes.
 
 use std::io::Write;
 use std::path::Path;

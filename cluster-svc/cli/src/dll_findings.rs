@@ -1,4 +1,4 @@
-//! `cluster dll findings` and `cluster dll guard`: what resource libraries were found to do wrong, and how strict to be.
+//! `cluster dll findings` and `cluster dll guard`: rule violations by resource libraries, and the enforcement level.
 
 use reqwest::Method;
 use resmon::protocol::GuardMode;

@@ -1,8 +1,8 @@
-//! `cluster dll inspect`: what a library is, before anybody registers it.
+//! `cluster dll inspect`: describes a library before it is registered.
 //!
-//! First the file is read without running anything of it: what it exports, which libraries it needs and which of its imports
-//! none of them has. Then, if it can be hosted here, a monitor that is thrown away afterwards loads it and tries names and
-//! versions. A Windows DLL is loaded by a monitor under Wine.
+//! The file is first read statically for its exports, required libraries and unresolved imports. Then, if it can be
+//! hosted here, a temporary monitor loads it and probes names and versions. A Windows DLL is loaded by a monitor under
+//! Wine.
 
 mod file;
 

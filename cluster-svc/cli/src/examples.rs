@@ -1,7 +1,7 @@
 //! Examples for the help page of every command.
 //!
-//! An example is an ordinary command line. The page to which it belongs follows from its first words, so it is also on the pages of the
-//! nouns above. Most of them come from the table of cmdlets.
+//! An example is an ordinary command line. Its first words select its help page, and it also appears on the parent
+//! commands' pages. Most come from the cmdlet table.
 
 use std::ffi::OsString;
 

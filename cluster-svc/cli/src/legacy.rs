@@ -1,11 +1,11 @@
-//! The syntax of cluster.exe (reference 10.1), turned into the present one.
+//! Translates cluster.exe syntax (reference 10.1) into the current one.
 //!
 //! `cluster group "SQL" /moveto:n2` becomes `cluster group move SQL --node n2`. The translation is a table (`table`): one row per
 //! option, with its abbreviation in square brackets as the old help text wrote it. The result is an ordinary argument list
 //! that clap reads, so both syntaxes end in the same commands. `lines` has the lines that old scripts are made of.
 //!
-//! Which syntax was meant is decided by the word after the noun: a verb of the present syntax means the present one, anything
-//! else the old one. An object that is called like a verb needs the present syntax.
+//! The word after the noun selects the syntax: a current verb means the current syntax, anything else the old one. An
+//! object named like a verb requires the current syntax.
 
 use std::ffi::OsString;
 

@@ -1,4 +1,4 @@
-//! The syntax of cluster.exe: every row of the translation, and what cannot be meant.
+//! The syntax of cluster.exe: every row of the translation, and invalid input.
 
 use clap::Parser;
 

@@ -1,9 +1,9 @@
 //! The `cluster` command.
 //!
-//! It is a client of the REST API and knows no rule of clustering: it reads the command line (the present syntax in `args`,
-//! that of cluster.exe in `legacy`), asks the cluster that it finds, and prints tables as the FailoverClusters cmdlets do,
-//! or the JSON of the answer. Some of its commands are not requests: `demo` and `up` run a lab, `scenario` and `sim` run the
-//! simulator, and the hidden ones are the processes that a lab is made of.
+//! It is a client of the REST API with no clustering logic: it reads the command line (the current syntax in `args`,
+//! that of cluster.exe in `legacy`), asks the cluster that it finds, and prints tables as the FailoverClusters cmdlets
+//! do, or the JSON response. Some of its commands are not requests: `demo` and `up` run a lab, `scenario` and `sim` run
+//! the simulator, and the hidden ones are the processes that a lab is made of.
 #![forbid(unsafe_code)]
 
 pub mod args;

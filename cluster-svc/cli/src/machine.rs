@@ -1,7 +1,7 @@
 //! `cluster node run`, `join` and `token`: the nodes of a cluster on several machines, each started on its own.
 //!
-//! The command finds out what the node is to be, and then becomes the Cluster service itself: the process that somebody started,
-//! a terminal or systemd, is the node.
+//! The command determines the node's configuration, then becomes the Cluster service: the process started from a
+//! terminal or by systemd is the node.
 
 use std::ffi::OsString;
 use std::io::Write;

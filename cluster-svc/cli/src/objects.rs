@@ -1,5 +1,5 @@
-//! What can be done with every object, of whatever kind: show it, rename it, its properties, control codes. And the nouns that have
-//! little else: networks, network interfaces, group sets, affinity rules.
+//! Commands common to all objects: show, rename, properties, control codes. And the nouns that have little else:
+//! networks, network interfaces, group sets, affinity rules.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;

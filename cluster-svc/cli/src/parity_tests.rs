@@ -1,5 +1,5 @@
-//! docs/parity.md says how far the cluster goes in being the real one. It is made from the tables of the code, and this test holds that it
-//! is not stale: `UPDATE_EXPECT=1` writes it anew.
+//! docs/parity.md compares Wolfden with the real cluster. It is generated from tables in the code, and this test checks
+//! that it is current: `UPDATE_EXPECT=1` regenerates it.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! `cluster quorum show`, `set` and `explain`.
 //!
-//! What a failure would come to is played through the engine's own arithmetic, with the votes that the cluster tells. So it
-//! is what the cluster would do, and not a rule of thumb.
+//! The effect of a failure is computed by the engine's own logic from the votes that the cluster reports, so it matches
+//! what the cluster would do.
 
 use clusreg::VecSet;
 use cluster_engine::NodeId;

@@ -1,10 +1,10 @@
-//! `cluster restype reload`: a resource library that was built anew takes over on every node, one after the other.
+//! `cluster restype reload`: rolls out a rebuilt resource library, one node at a time.
 //!
-//! 1. Every node loads the new version for resources that do not run there. One that does not load is found before anything is
-//!    interrupted.
-//! 2. Node by node, groups that run in an old version move elsewhere. Their resources come online there in the new version, so each
-//!    group is interrupted once. Where no other node can have a group, its resources are restarted.
-//! 3. What is left behind in the old version moves over as in step 1.
+//! 1. Every node loads the new version for resources that do not run there. A load failure is detected before anything
+//!    is interrupted.
+//! 2. Node by node, groups that run in an old version move elsewhere. Their resources come online there in the new
+//!    version, so each group is interrupted once. Where no other node can host a group, its resources are restarted.
+//! 3. Anything still on the old version moves over as in step 1.
 
 use clusreg::VecSet;
 use cluster_doors::api::libraries::{LibraryView, VersionsView};

@@ -1,4 +1,4 @@
-//! `cluster restype new`: writes a project for a resource type. No cluster is asked.
+//! `cluster restype new`: writes a project for a resource type. No cluster needed.
 
 use std::fs;
 use std::io::Write;

@@ -1,7 +1,7 @@
 //! `sample-web`: the small web service of the sample group "Web", run by a Generic Application resource.
 //!
-//! It says on which node it runs, in which process and since when, and counts its visitors: whoever reloads the page during
-//! a failover sees the node and the process change and the counter begin anew.
+//! It shows its node, process and start time, and counts visitors. Reload the page during a failover to see the node
+//! and process change and the counter reset.
 
 use std::ffi::OsString;
 use std::net::IpAddr;

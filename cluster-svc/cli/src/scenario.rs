@@ -1,8 +1,8 @@
-//! `cluster scenario`: stories that are played in the simulator, or with `--real` in a lab of real processes that is
-//! started for them. No cluster is needed.
+//! `cluster scenario`: runs scenarios in the simulator, or with `--real` in a lab of real processes that is started for
+//! them. No cluster is needed.
 //!
-//! Files are read and written here; what they mean and how results look is the simulator's business
-//! ([`cluster_sim::scenario`], [`cluster_sim::report`]).
+//! Files are read and written here; the simulator interprets them and formats the results ([`cluster_sim::scenario`],
+//! [`cluster_sim::report`]).
 
 mod limits;
 mod real;

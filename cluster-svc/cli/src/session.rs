@@ -1,4 +1,4 @@
-//! One run of the command: where the cluster is, and how to answer.
+//! One invocation: the cluster's address and the output format.
 
 use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};

@@ -1,4 +1,4 @@
-//! `cluster scenario` and `cluster sim`: what lines are read as, what they print, and their exit codes.
+//! `cluster scenario` and `cluster sim`: parsing, output and exit codes.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! A text that stays in its place on a terminal and changes there.
+//! Terminal text that is updated in place.
 
 /// Rows and columns.
 pub(super) type Size = (usize, usize);

@@ -1,4 +1,4 @@
-//! The command line: what each line is read as, and what is refused.
+//! Command line parsing: accepted and refused input.
 
 use clap::Parser;
 use clap::error::ErrorKind;

@@ -1,7 +1,7 @@
-//! `cluster token`, `cluster dashboard` and `cluster rotate-secret`: who else may look at the cluster, and with what.
+//! `cluster token`, `cluster dashboard` and `cluster rotate-secret`: granting others access to the cluster.
 //!
-//! The owner of a cluster needs none of it for the commands here: they find the token by themselves. Read-only tokens are
-//! remembered in the registry of the cluster, as marks by which it knows them again.
+//! The cluster's owner needs none of this: commands find the token automatically. Read-only tokens are stored in the
+//! cluster registry as hashes.
 
 use reqwest::Method;
 use resapi_sys_mock::access::tls;

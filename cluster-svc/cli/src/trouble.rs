@@ -1,4 +1,4 @@
-//! What can go wrong with a command, in people's words, and the exit code that goes with it.
+//! Command errors, with their messages and exit codes.
 
 use std::path::PathBuf;
 

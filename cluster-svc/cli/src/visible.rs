@@ -1,9 +1,8 @@
-//! Making characters visible that a terminal would obey.
+//! Escapes characters that a terminal would interpret.
 //!
-//! Names, values, events and log lines come from the cluster, and whoever wrote them chose their characters. An escape sequence
-//! among them could clear the screen or rename the window, a carriage return could cover up what stands before it, and an
-//! override of the writing direction could make a name look like another. So everything that is printed is shown with such
-//! characters as `\u001b`. In JSON that is the very same text, written in another way.
+//! Names, values, events and log lines from the cluster are untrusted. An escape sequence could clear the screen or
+//! rename the window, a carriage return could hide earlier text, and a bidirectional override could disguise a name. So
+//! all output escapes such characters, as in `\u001b`. In JSON this leaves the value unchanged.
 
 use std::borrow::Cow;
 

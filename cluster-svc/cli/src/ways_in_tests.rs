@@ -1,4 +1,4 @@
-//! `docs/ways-in.md` is true and complete: everything that can be ordered and asked has a row, and each way in has what the row says.
+//! Checks `docs/ways-in.md`: every command and query has a row, and each interface supports what the row says.
 
 use std::path::Path;
 

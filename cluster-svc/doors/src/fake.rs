@@ -1,5 +1,5 @@
-//! The API of a cluster without any node, for tests: the state of [`cluster_fixture`] behind a door, a resource library that always
-//! obeys, and a server on a free loopback port.
+//! The API of a cluster without nodes, for tests: the state of [`cluster_fixture`] as a backend, a resource library
+//! that always succeeds, and a server on a free loopback port.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,12 +1,12 @@
-//! The Cluster service of a node with its ways in.
+//! A node's Cluster service and its interfaces.
 //!
 //! | module | what it does |
 //! |---|---|
-//! | `requests` | answers whatever can be asked and ordered, once for every way in |
+//! | `requests` | handles queries and commands for all interfaces |
 //! | `api` | REST, the live stream, metrics, the dashboard |
 //! | `rpc` | libclusapi |
 //! | `cmrp` | the protocol of the real clusapi.dll |
-//! | `server` | connections: their limits, and answers that take long |
+//! | `server` | connections: their limits, and slow responses |
 //! | `service` | `cluster-svc run`: a node with all this as a process |
 #![forbid(unsafe_code)]
 

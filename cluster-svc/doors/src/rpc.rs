@@ -1,10 +1,10 @@
-//! What programs that call clusapi ask of this node: the other end of `resapi_sys_mock::rpc`.
+//! Serves clusapi requests: the server side of `resapi_sys_mock::rpc`.
 //!
-//! The protocol is spoken on the address of the REST API, behind the same guard: a request for [`rpc::PATH`] with the word of
-//! the protocol in its `Upgrade` header leaves HTTP and becomes a row of questions and answers; without that header it is
-//! answered with where the nodes are. Reads and changes go by what is true now, as those of the REST API do; a read that this
-//! node cannot vouch for says so. Changes become the very commands that the REST API submits. A control code for a resource
-//! that another node owns is answered with the address of that node.
+//! The protocol shares the REST API's address and guard. A request for [`rpc::PATH`] that names the protocol in its
+//! `Upgrade` header switches from HTTP to a sequence of requests and responses; without that header it returns the node
+//! addresses. As in the REST API, reads and changes use current state, and a possibly stale read is flagged. Changes
+//! become the same commands that the REST API submits. A control code for a resource owned by another node returns that
+//! node's address.
 
 use std::sync::Arc;
 use std::time::Duration;

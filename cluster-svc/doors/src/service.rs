@@ -1,8 +1,8 @@
 //! `cluster-svc run`: the Cluster service of one node as a process.
 //!
-//! It finds out who it is (forms a cluster, joins one, or goes on with what is in its directory), makes certain that
-//! nothing of an earlier life runs, starts the node and its REST API, prints one line of JSON when it is ready, and works
-//! until it is told to stop: by SIGTERM, SIGINT, a client, or the end of the process that started it (`--parent-pipe`).
+//! It establishes its identity (forms a cluster, joins one, or resumes from its directory), ensures that nothing from a
+//! previous incarnation runs, starts the node and its REST API, prints one line of JSON when it is ready, and runs
+//! until it is told to stop: by SIGTERM, SIGINT, a client, or the exit of its parent (`--parent-pipe`).
 
 mod addresses;
 mod again;

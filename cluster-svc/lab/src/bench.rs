@@ -1,6 +1,6 @@
 //! The state of a lab: its nodes, which links are cut, and what has happened.
 //!
-//! Shared between the front's requests, the watchers of the processes and the rounds. One lock, never held across a wait.
+//! Shared by request handlers, process watchers and the polling loop. One lock, never held across a wait.
 
 use std::collections::VecDeque;
 use std::ffi::OsString;

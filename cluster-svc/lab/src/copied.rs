@@ -1,7 +1,7 @@
-//! A lab whose folder is a copy of another one, or was put back from a backup (see [`cluster_node::copy`]).
+//! A lab whose folder is a copy of another one, or was restored from a backup (see [`cluster_node::copy`]).
 //!
-//! It is looked at before anything is started: the process files in a copy speak of the original's processes, and the nodes of a
-//! copy would look for the original's.
+//! This is checked before anything starts: a copy's PID files refer to the original's processes, and its nodes would
+//! contact the original's.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! The file by which the `cluster` command finds a lab that runs: `wolfden/lab.json` in the user's state directory.
+//! The file by which the `cluster` command finds a running lab: `wolfden/lab.json` in the user's state directory.
 
 use clusres::private;
 use resapi_sys_mock::access::whereabouts::lab_file;

@@ -1,8 +1,8 @@
 //! The folder of a lab belongs to one lab at a time.
 //!
-//! The process of the lab holds a lock on `lab.lock` in it, and says there who it is and where it answers. The system takes
-//! the lock back when the process ends in whatever way, so a lab that died stands in nobody's way. What it has left behind
-//! ends by itself; who comes next waits for that ([`end_orphan`](cluster_node::earlier::end_orphan)).
+//! The lab process locks `lab.lock` in it and records its identity and address there. The OS releases the lock however
+//! the process exits, so a dead lab blocks nothing. Its leftover processes exit by themselves, and the next lab waits
+//! for them ([`end_orphan`](cluster_node::earlier::end_orphan)).
 
 use std::fs::{DirEntry, File, OpenOptions};
 use std::io::{self, Read, Seek, Write};

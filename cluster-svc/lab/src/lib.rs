@@ -1,15 +1,15 @@
 //! The lab: several nodes on one machine, for demonstrations, tests and study.
 //!
-//! The lab starts the Cluster service of each node as a process of its own, serves the dashboard and the API at one
-//! address in front of them, and breaks things on request: it kills nodes, freezes them, cuts their links. Everything it
-//! does is an event that clients see. When the lab ends, in whatever way, its nodes end too:
+//! The lab starts the Cluster service of each node as a separate process, serves the dashboard and the API at one
+//! address in front of them, and breaks things on request: it kills nodes, freezes them, cuts their links. Everything
+//! it does is an event that clients see. When the lab exits for any reason, so do its nodes:
 //!
-//! - Each service sees the end of its standard input. That means that its lab ends, and so the cluster stops as a whole:
-//!   every group goes offline where it is, and is there again at the next start.
-//! - Ctrl-C, SIGTERM, or the end of the terminal: the lab waits for that, and kills what does not come to an end; a
-//!   temporary directory is removed.
-//! - `kill -9` of the lab: frozen services are in process groups that lose their last parent, which makes the system wake
-//!   them. Whoever starts a lab in the same folder waits for what is left of the last one.
+//! - Each service sees EOF on standard input and takes it as a shutdown of the whole cluster: every group goes offline
+//!   in place and returns at the next start.
+//! - On Ctrl-C, SIGTERM or terminal hangup, the lab waits for that shutdown, kills whatever does not exit, and removes
+//!   its directory if temporary.
+//! - On `kill -9` of the lab, the process groups of frozen services are orphaned, so the OS wakes them. The next lab in
+//!   the same folder waits for leftover processes.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -18,8 +18,8 @@
 //! | `member` | one node's process: its start and its end |
 //! | `orders` | what can be done to the nodes: stop, kill, freeze |
 //! | `front`, `proxy`, `stream` | the lab's own address |
-//! | `rounds` | asks the nodes how they are, and acts on it |
-//! | `partition` | divides the network into sides |
+//! | `rounds` | polls node status and acts on it |
+//! | `partition` | partitions the network |
 //! | `storage` | cuts a node off from the quorum device; how a node is started |
 //! | `copied` | a folder that is a copy of another lab's |
 //! | `samples` | groups to play with |

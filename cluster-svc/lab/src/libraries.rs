@@ -1,8 +1,8 @@
-//! `POST /dll/check`: the lab runs its own program beside the cluster, `cluster dll inspect` or `cluster dll test`, and tells how
-//! far it is.
+//! `POST /dll/check`: the lab runs `cluster dll inspect` or `cluster dll test` as a separate process and reports
+//! progress.
 //!
-//! One at a time, no longer than [`LIMIT`], and no longer than somebody listens: who closes the connection ends it. What the library
-//! leaves behind is in a folder that goes with it.
+//! One check runs at a time, for at most [`LIMIT`]; closing the connection cancels it. Files that the library leaves go
+//! in a temporary folder.
 
 use std::convert::Infallible;
 use std::path::PathBuf;

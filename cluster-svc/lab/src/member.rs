@@ -1,8 +1,8 @@
 //! One node of a lab: the process of its Cluster service, and everything that belongs to it.
 //!
-//! A service is started in a process group of its own, with its monitors in it; guards and applications are in groups of
-//! their own. So "all processes of the node" is the service's group and those that the process files tell of. Each started service has a task that holds its standard input
-//! open (its end means to the service that the lab is gone) and waits for its end.
+//! A service and its monitors share a process group; guards and applications have their own. So "all processes of the
+//! node" means the service's group plus those in the PID files. One task per service holds its standard input open (EOF
+//! tells the service that the lab is gone) and waits for it to exit.
 
 use std::net::IpAddr;
 use std::path::PathBuf;

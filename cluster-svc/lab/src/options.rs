@@ -1,4 +1,4 @@
-//! What a lab is started with.
+//! Startup options of a lab.
 
 use std::ffi::OsString;
 use std::io;

@@ -1,4 +1,4 @@
-//! What can be done to the nodes of a lab: start, stop, kill, freeze, thaw, and the end of all of them.
+//! Operations on a lab's nodes: start, stop, kill, freeze, thaw, and shutting them all down.
 
 use std::sync::Arc;
 use std::time::Duration;

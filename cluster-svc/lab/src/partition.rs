@@ -1,4 +1,4 @@
-//! Dividing the network into sides at one moment: links between nodes of different sides are cut, all others are whole.
+//! Partitions the network in one step: links between different sides are cut, all others are up.
 
 use std::sync::Arc;
 

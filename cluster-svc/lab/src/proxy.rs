@@ -1,8 +1,8 @@
-//! Passing requests on to the nodes, one with quorum first.
+//! Forwards requests to nodes, those with quorum first.
 //!
-//! A read goes from node to node until one can vouch for its answer. A change goes on to the next node only while it is
-//! certain that it has changed nothing: the last one was not reached, or has refused it because of its own state. What was sent
-//! and is not answered is never sent again: nobody can say what became of it, and that is what the client hears.
+//! A read tries each node until one can confirm that its response is current. A change is retried only if it certainly
+//! had no effect: the previous node was unreachable, or refused it because of its own state. A change that was sent but
+//! got no response is never resent; the client is told that the outcome is unknown.
 
 use std::sync::Arc;
 use std::time::Duration;

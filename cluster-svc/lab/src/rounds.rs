@@ -1,5 +1,5 @@
-//! Rounds: every now and then the lab asks its nodes how they are, so that the front knows whom to pass requests on to,
-//! and so that a frozen node that the cluster gave up loses its sockets.
+//! The lab polls its nodes periodically, so that the front end knows where to forward requests, and so that a frozen
+//! node that the cluster has given up on loses its sockets.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,9 +1,8 @@
-//! The storage path of a node, which can be cut: the node runs on and sees its network, and every device of the quorum is
-//! out of its reach.
+//! Cutting a node's storage path: the node keeps running and stays on the network, but cannot reach any quorum device.
 //!
-//! The cut is a file in the folder where a node keeps its process files. Whatever of the node touches a quorum device
-//! looks for it first, and fails as for a device that is not ready (21 ERROR_NOT_READY). So a cut outlives a restart of
-//! the node, as a pulled cable does.
+//! The cut is a file in the folder where a node keeps its process files. Every quorum device access checks for it
+//! first, and fails as for a device that is not ready (21 ERROR_NOT_READY). So a cut outlives a restart of the node, as
+//! a pulled cable does.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! `/stream` of the lab: the stream of a node, with the lab's part in each snapshot and its events among the notices.
 //!
-//! When the node goes away, another one takes over and the client notices nothing; what it missed is asked for by the id
-//! of the last notice. When no node answers, the last snapshot comes again, marked stale, so that the lab's buttons stay
+//! When the node goes away, another one takes over and the client notices nothing; missed notices are fetched by the id
+//! of the last notice. When no node answers, the last snapshot is resent, marked stale, so that the lab's buttons stay
 //! useful.
 
 use std::convert::Infallible;

@@ -1,13 +1,13 @@
-//! DCE/RPC as Windows services speak it, on the server's side: bytes in, bytes out.
+//! Server-side DCE/RPC as Windows services use it: bytes in, bytes out.
 //!
 //! | module | what it knows |
 //! |---|---|
-//! | [`pdu`] | a connection: binding, requests and answers in fragments, faults, sealing |
-//! | [`ndr`] | how values look on the wire: the types of a method's parameters are its description |
-//! | [`ntlm`] | who calls: NTLMv2, bare or in SPNEGO |
+//! | [`pdu`] | a connection: binding, fragmented requests and responses, faults, sealing |
+//! | [`ndr`] | wire encoding, derived from a method's parameter types |
+//! | [`ntlm`] | authentication: NTLMv2, bare or in SPNEGO |
 //! | [`mapper`] | on which port an interface listens |
 //!
-//! Nothing here knows a cluster, a socket, a clock or chance.
+//! No cluster logic, sockets, clocks or randomness here.
 #![forbid(unsafe_code)]
 
 pub mod mapper;

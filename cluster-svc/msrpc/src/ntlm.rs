@@ -1,4 +1,4 @@
-//! Who calls: the accepting side of NTLMv2 (MS-NLMP) with extended session security, bare or in SPNEGO, and sealed messages.
+//! The server side of NTLMv2 (MS-NLMP) with extended session security, bare or in SPNEGO, and sealed messages.
 
 use hmac::{Hmac, KeyInit, Mac};
 use md4::Md4;

@@ -1,4 +1,4 @@
-//! A connection: binding to an interface, requests in fragments, answers in fragments, faults.
+//! A connection: binding to an interface, fragmented requests and responses, faults.
 //!
 //! The caller reads [`HEAD_BYTES`], asks [`length`] how long the whole PDU is, and gives it to [`Connection::take`]. What has to be
 //! sent is appended to a buffer.

@@ -1,9 +1,9 @@
-//! Where another node may listen, as far as is known here.
+//! The known candidate addresses of another node.
 //!
-//! A port is kept from one life of a service to the next, but not for certain: another program may have taken it. What the
-//! cluster has agreed upon, what the identity file remembers and what others tell can each be out of date, and without a
-//! quorum nothing new can be agreed upon. So every address that was told is kept for a while, and they are tried in turn,
-//! the newest first. Who answers at a wrong one says so. What a node says of itself comes before everything else.
+//! A service keeps its port across restarts unless another program has taken it. The replicated state, the identity
+//! file and reports from peers can all be stale, and nothing can be committed without quorum. So every reported address
+//! is kept for a while and tried in turn, newest first. A node reached by mistake says so. A node's own report takes
+//! precedence.
 
 /// How many addresses of one node are kept.
 const MAX_ADDRESSES: usize = 8;

@@ -1,9 +1,9 @@
 //! How a node on another machine gets the secret of the cluster: with a join token, which a member hands out.
 //!
-//! The token says where the members are, by which authority to know them, and until when it is good; a seal shows that somebody
-//! who knows the secret made it. So any member can make one and any other one honours it, without a word between them. The newcomer
-//! calls a member over TLS, and says nothing before the certificate there is of that authority. Then it shows the token and is
-//! told the secret; with that it joins like every node ([`super::join`]).
+//! The token holds the members' addresses, identifies their certificate authority and has an expiry time; an HMAC
+//! proves that its issuer knows the secret. So any member can issue one and any other accepts it without coordination.
+//! The new node connects to a member over TLS and sends nothing until it has verified the certificate. It then presents
+//! the token, receives the secret and joins like any node ([`super::join`]).
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
-//! The authority of a cluster on a network, which signs the certificates of its nodes.
+//! The certificate authority that signs a networked cluster's node certificates.
 //!
-//! Its key is made from the secret of the cluster, which every member has. So each node signs its own certificate, any of them can
-//! let the next one in, and nothing is lost with the first node; whoever could sign a false certificate knows the secret, and
-//! with it everything, anyway. The certificate of the authority is made anew where it is needed: always of the same key and name.
+//! Its key is derived from the cluster secret, which every member has. So each node signs its own certificate, any node
+//! can admit another, and losing the first node loses nothing. Anyone able to forge a certificate already has the
+//! secret, and thus full access. The CA certificate is regenerated on demand, always with the same key and name.
 
 use std::net::IpAddr;
 use std::sync::Arc;

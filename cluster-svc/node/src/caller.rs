@@ -1,5 +1,5 @@
-//! The connection that this node opens to another one: found at one of the places where that may listen, filled from a
-//! bounded queue, and opened again with a growing pause when it ends.
+//! An outgoing connection to a peer: it tries the peer's candidate addresses, sends from a bounded queue, and
+//! reconnects with backoff.
 
 use std::io;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
-//! The only place of the service that reads a clock.
+//! The only place in the service that reads a clock.
 //!
-//! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the start, and from then on the
-//! monotonic clock counts. What people read goes by the wall clock all the time: somebody sets it, or it goes on while the
-//! computer sleeps.
+//! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the start, and from
+//! then on the monotonic clock counts. Displayed times always follow the wall clock, which can be adjusted and keeps
+//! running during sleep.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 

@@ -1,10 +1,9 @@
 //! A control group (cgroup v2) for each monitor, where the system lets this user make one.
 //!
-//! Whatever a process does, its descendants stay in its control group, so that everything below a monitor can be found: also a
-//! daemon that has closed its files, left its session, cleared its environment and lost its parents. Root may make groups
-//! nearly everywhere, other users where their session manager has given them a branch of their own; in a container the tree is
-//! often read-only. Without one, what is below a monitor is found by the other signs that
-//! [`process_files`](super::process_files) knows.
+//! Descendants always stay in the control group, so all of a monitor's processes can be found, even a daemon that has
+//! closed its files, left its session, cleared its environment and lost its parents. Root may make groups nearly
+//! everywhere, other users where their session manager has delegated a subtree; in a container the tree is often
+//! read-only. Without one, they are found by the other methods in [`process_files`](super::process_files).
 
 use std::fs;
 use std::io;

@@ -1,12 +1,13 @@
-//! A copied cluster becomes a cluster of its own, or comes back where the original was lost.
+//! Turns a copied cluster into an independent one, or restores a lost original.
 //!
-//! The folders of a cluster that were copied one after the other do not fit together: one store may know that an entry is
-//! committed which the others never got. So of all of them the newest store is the truth; it becomes a cluster of its own, with
-//! another id, another secret and another line of descent, so that nothing of it can ever reach the original, nor the other way
-//! round. The other nodes join it with empty stores. Their old stores are kept aside.
+//! Node folders copied one after another are inconsistent: one store may have committed an entry that the others never
+//! received. So the newest store is authoritative. It becomes a separate cluster with a new id, secret and lineage, so
+//! that copy and original can never communicate. The other nodes join it with empty stores; their old stores are set
+//! aside.
 //!
-//! It goes in steps, of which one counts, as in [`exchange`]: the new store is made beside the copied one; the other nodes
-//! forget who they were; then the new store counts. After a crash in between the folders are still a copy, and it is done again.
+//! As in [`exchange`], there is one commit point: the new store is created next to the copied one, the other nodes drop
+//! their identities, then the new store takes effect. After a crash in between, the folders are still a copy and the
+//! steps are repeated.
 
 use std::fs;
 use std::io;

@@ -1,17 +1,17 @@
-//! The lives of a service: at most one at a time, and nothing of an earlier one may run when a new one begins.
+//! Service incarnations: at most one at a time, and no process of an earlier one may overlap a new one.
 //!
-//! The engine tells the cluster at its start that nothing of its earlier life is running, and the cluster moves groups on
-//! the strength of that word. So it has to be certain, also after a `kill -9` in the worst moment:
+//! At startup the engine tells the cluster that nothing from its previous incarnation is running, and the cluster moves
+//! groups on that basis. So it must be true, even after a `kill -9` at the worst moment:
 //!
 //! 1. The service holds a lock on `run/service.lock`. A second service on the same directory is refused.
-//! 2. For each monitor it makes a file `run/monitor-<n>.lock`, locks it, and lets the monitor *inherit* the locked file.
-//!    The lock belongs to the open file, so it is held as long as the monitor, or anything that the monitor has started
-//!    (a guard, an application, a script), is alive, however the others ended.
-//! 3. A new life waits until it can lock every `run/monitor-*.lock`, and until nothing else belongs to it by the signs that
-//!    [`process_files`] knows: a daemon closes the file. What is still there after a grace period is killed.
+//! 2. For each monitor it makes a file `run/monitor-<n>.lock`, locks it, and lets the monitor *inherit* the locked
+//!    file. The lock belongs to the open file, so it is held as long as the monitor, or anything that the monitor has
+//!    started (a guard, an application, a script), is alive, however the others ended.
+//! 3. A new incarnation waits until it can lock every `run/monitor-*.lock`, and until [`process_files`] finds no other
+//!    processes (a daemon closes the file). Anything left after a grace period is killed.
 //!
-//! A service that belongs to a lab ends with it, which takes a moment. Who starts the lab anew waits for that
-//! ([`end_orphan`]); a service that nobody's lab has started is never touched.
+//! A lab's services take a moment to exit after the lab does. The next lab waits for them ([`end_orphan`]); a service
+//! not started by a lab is never touched.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};

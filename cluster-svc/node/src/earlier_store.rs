@@ -1,4 +1,4 @@
-//! Stores of the first format, which kept the log in sled: they are read once, and written anew as a journal.
+//! Stores of the first format, which kept the log in sled: they are read once, and rewritten as a journal.
 
 use std::path::Path;
 

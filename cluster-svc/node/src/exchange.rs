@@ -1,15 +1,15 @@
-//! Giving a node another store: when it becomes a member, joins anew, or forces quorum.
+//! Replaces a node's store when it joins, rejoins or forces quorum.
 //!
-//! A store and the identity belong together, and the process may be killed at any moment. So it goes in steps, of which one
-//! counts:
+//! The store and the identity must match, and the process may be killed at any time. So the steps have a single commit
+//! point:
 //!
-//! 1. The new store is made beside the present one, as `store.new`.
-//! 2. **The identity is saved**, the one that belongs to the new store, and says that the two are still to be exchanged.
-//! 3. The present store, if there is one, is put aside and kept; the new one takes its place.
-//! 4. The identity says that this is done.
+//! 1. The new store is created next to the current one, as `store.new`.
+//! 2. **The new store's identity is saved**, marking the exchange as pending.
+//! 3. The current store, if any, is set aside and kept; the new one replaces it.
+//! 4. The identity marks the exchange as complete.
 //!
-//! A start after a crash before step 2 removes what step 1 has left, and nothing has changed. A start after a crash later
-//! goes on with step 3. So a store never runs under an identity that is not its own, and no store is ever lost.
+//! After a crash before step 2, startup removes what step 1 left and nothing has changed. After a later crash it
+//! resumes at step 3. So a store never runs under the wrong identity and is never lost.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,7 +1,7 @@
-//! What resource libraries were found to do wrong on this node: forbidden calls, slow calls, deadlocks.
+//! Rule violations by resource libraries on this node: forbidden calls, slow calls, deadlocks.
 //!
-//! Monitors tell, one message per mistake and doubling; here they are put together, so that one mistake is one line with a
-//! count, whichever monitor process saw it. Kept in memory, like the history; the cluster log has the first of each kind.
+//! Monitors report a violation each time its count doubles. Reports from all monitors are merged here into one entry
+//! per violation, with a count. Kept in memory, like the history; the cluster log has the first of each kind.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

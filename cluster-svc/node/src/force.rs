@@ -1,9 +1,9 @@
-//! Force quorum, the driver's part (reference 07.6, docs/raft.md section 6): the store of one node becomes a cluster of its
-//! own, in a new line of descent. What the engine does with it is in `cluster-engine/src/lineage.rs`.
+//! Force quorum, the driver's part (reference 07.6, docs/raft.md section 6): the store of one node becomes a separate
+//! cluster with a new lineage. What the engine does with it is in `cluster-engine/src/lineage.rs`.
 //!
-//! The changed store is made beside the present one and takes its place together with the new line of descent, wholly or
-//! not at all ([`exchange`]): an old store under a new line of descent would drive everybody else out and have no quorum,
-//! and a changed store under the old line would be a second majority.
+//! The modified store is built next to the current one and swapped in atomically with the new lineage ([`exchange`]):
+//! the old store under a new lineage would force all other nodes out yet lack quorum, and the modified store under the
+//! old lineage would be a second majority.
 
 use cluster_engine::Lineage;
 

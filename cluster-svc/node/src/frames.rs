@@ -1,4 +1,4 @@
-//! Frames ([`cluster_api::frame`]) from a connection that is waited for without blocking.
+//! Reads frames ([`cluster_api::frame`]) from an asynchronous connection.
 
 use cluster_api::frame::{FrameError, Frames, LENGTH_BYTES, decode};
 use serde::de::DeserializeOwned;

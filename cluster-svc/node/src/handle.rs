@@ -1,9 +1,9 @@
-//! What clients of a node hold: the API, the lab's door and the join protocol ask and command through a [`NodeHandle`].
+//! The API, the lab's endpoints and the join protocol send queries and commands to a node through a [`NodeHandle`].
 //!
-//! A handle is cheap to clone and never blocks a thread. Questions about the engine travel to the task that owns it as
-//! closures and come back as values, so nobody holds a lock on the engine and nobody sees it in the middle of a step.
-//! Whoever reads more than an object or two asks for the whole state ([`NodeHandle::state`]), which is handed out without a
-//! copy, and reads it elsewhere: heartbeats hang on the node's task.
+//! A handle is cheap to clone and never blocks a thread. Engine queries are sent to the task that owns it as closures
+//! and come back as values, so nobody holds a lock on the engine and nobody sees it in the middle of a step. To read
+//! more than an object or two, request the whole state ([`NodeHandle::state`]), which is shared without copying, and
+//! read it elsewhere: heartbeats depend on the node's task.
 
 use std::net::IpAddr;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
-//! What was told lately: a ring of notices for clients that ask, and a channel for clients that listen.
+//! Recent notices: a ring buffer for queries and a channel for subscribers.
 //!
-//! Each notice gets a number of this node and this life of its service. Replicated notices also carry their place in the
-//! log, which is the same on every node; local ones have only this number, and are forgotten when the service ends.
+//! Each notice gets a sequence number local to this node and incarnation. Replicated notices also carry their log
+//! position, which is the same on every node; local ones have only the number and are lost when the service exits.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,7 +1,7 @@
-//! Who this node is: a small file in the node's directory, replaced as a whole so that it is never half written.
+//! The node's identity: a small file in its directory, replaced atomically.
 //!
-//! It holds what must be known before the store can be opened: the node's id, the id of its store as a voter, which life
-//! of the service this is, how to prove membership, and where everybody was listening last.
+//! It holds what is needed before the store can be opened: the node id, the store's voter id, the incarnation, the
+//! membership credentials and every node's last known address.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write};

@@ -1,4 +1,4 @@
-//! Becoming a member: a newcomer asks a member, its sponsor, and gets its ids and what it takes to talk to the others.
+//! Joining: a new node contacts a member, its sponsor, and receives its ids and what it needs to reach the others.
 //!
 //! The sponsor proposes the newcomer to the cluster like any other change, so it takes a quorum. A known name may ask
 //! again when it comes with an empty store (`--rebuild`): it keeps its node id and gets a new voter id, because its store

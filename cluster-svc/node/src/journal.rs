@@ -1,16 +1,14 @@
-//! The journal of a voter: everything that a replica has asked to be kept, in one file that is only ever appended to.
+//! A voter's journal: one append-only file with everything the replica has asked to persist.
 //!
-//! A header says whose journal it is; then follow frames, one for each batch of writes: its length, a checksum and the writes
-//! themselves. A batch is safe when the file was synced after it. The checksum goes on from that of the frame before, so no
-//! remnant of an earlier life can pass for a frame of this one. Room is made ahead, with zeros, so that a sync has nothing but the
-//! data to write.
+//! A header identifies the owner. One frame follows per batch of writes: length, checksum and the writes. A batch is
+//! durable once the file is synced. Checksums are chained, so leftovers from an earlier incarnation cannot pass for
+//! current frames. Space is preallocated with zeros, so a sync writes only data.
 //!
-//! A snapshot begins a new file, which takes the place of the old one when it is safe on the disk: a crash leaves the one or the
-//! other, whole.
+//! A snapshot starts a new file, which replaces the old one once it is durable: a crash leaves one or the other intact.
 //!
-//! A power failure may leave the last frames in pieces; nobody was told that they are safe, and they are cut off. How to tell that
-//! from damage: after each sync it is noted beside the journal how far it reaches. The note is not synced itself: it may lag, it is
-//! never ahead. Who has the note locked has the journal.
+//! A power failure may tear the last frames; they were never reported durable and are truncated. To distinguish this
+//! from corruption, a side file records the journal's length after each sync. That file is not synced: it may lag but
+//! is never ahead. Locking it locks the journal.
 
 use std::fs::{File, TryLockError};
 use std::io;

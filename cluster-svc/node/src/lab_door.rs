@@ -1,5 +1,5 @@
-//! The lab's door into a node: cutting and healing its links, and its way to shared storage. It is behind the guard of the REST
-//! API like everything else; a node that is in no lab has no such door.
+//! The lab's endpoints on a node, which cut and restore its links and storage path. They are behind the REST API's
+//! guard and exist only on nodes in a lab.
 
 use std::net::IpAddr;
 

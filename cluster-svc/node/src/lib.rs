@@ -1,32 +1,32 @@
-//! The driver: what carries an engine in the real world.
+//! The driver: runs an engine in the real world.
 //!
-//! The engine decides and touches nothing; everything it wants done is done here, on real time, sockets, files and
-//! processes. One task owns the engine ([`node`]); around it stand the parts that it talks to through bounded queues:
+//! The engine only decides; its effects are executed here, with real time, sockets, files and processes. One task owns
+//! the engine ([`node`]) and talks to the other parts through bounded queues:
 //!
 //! | part | what it does |
 //! |---|---|
 //! | `clock` | the only reader of a clock |
-//! | `identity`, `place` | who this node is, in a file, and whether that is a copy |
+//! | `identity`, `place` | the node's identity file, and whether that is a copy |
 //! | `copy` | makes a cluster of its own out of a copied one |
 //! | `witness` | the store of the quorum witness on the shared device, while this node hosts it |
 //! | `store`, `journal` | makes writes durable, in order, on a thread of its own |
-//! | `exchange`, `force` | another store for a node: at a join, and by force quorum |
+//! | `exchange`, `force` | replaces a node's store on join or forced quorum |
 //! | `peers`, `caller`, `addresses` | frames to the other nodes, and where those listen |
-//! | `listener` | the connections that others open |
+//! | `listener` | incoming connections |
 //! | `secret` | how services prove that they belong to one cluster |
-//! | `secrets` | how a cluster gets another secret while it runs |
+//! | `secrets` | online secret rotation |
 //! | `authority`, `tls` | certificates of the nodes, and connections between machines |
 //! | `admission` | join tokens: how a node on another machine gets the secret |
 //! | `vault` | encrypts what resource libraries keep secret |
 //! | `monitors` | Resource Monitor processes and their connections |
 //! | `wine` | monitors that are Windows programs, for Windows resource DLLs |
-//! | `earlier` | makes certain that nothing of an earlier life of this service still runs |
+//! | `earlier` | ensures that nothing from a previous incarnation still runs |
 //! | `process_files`, `control_group` | which processes belong to this node |
-//! | `log`, `history` | cluster.log, and what was told lately |
+//! | `log`, `history` | cluster.log, and recent notices |
 //! | `resource_news` | tells resource libraries what changes around them |
-//! | `findings` | what resource libraries were found to do wrong |
+//! | `findings` | rule violations by resource libraries |
 //! | `pulse` | how long the node's thread was busy at a time |
-//! | `token`, `umask` | the token of the cluster; files for its owner alone |
+//! | `token`, `umask` | the cluster token; owner-only files |
 //! | `recorder` | every event with its time, so that a simulator can replay it |
 //!
 //! Clients (the API) see a [`NodeHandle`] and nothing else.

@@ -1,9 +1,9 @@
-//! The connections that others open to this node: members, newcomers, and strangers.
+//! Incoming connections from members, joining nodes and unknown callers.
 //!
-//! Whoever connects is a stranger until it has proved that it knows the secret of the cluster ([`super::secret`]). Strangers
-//! have a few places and little time; when the places are taken, the one that has waited longest makes room. So nobody who only
-//! connects and says nothing keeps a member out. What members say goes to the node's task through its bounded inbox: a node
-//! that is slow slows its peers' sockets down and nothing else.
+//! A caller is untrusted until it proves that it knows the cluster secret ([`super::secret`]). Untrusted callers get a
+//! few slots and a short timeout; when the slots are full the oldest is evicted, so idle connections cannot lock a
+//! member out. Members' messages go to the node's task through its bounded inbox: a slow node only puts backpressure on
+//! its peers' sockets.
 
 use std::collections::VecDeque;
 use std::io;

@@ -1,8 +1,8 @@
 //! The cluster log: `log/cluster.log` of a node, in the format of the real one (reference 10.3).
 //!
-//! Notices of the engine, lines of the monitors and of the libraries in them, and the driver's own lines all go there, in
-//! the order in which they were told. A thread writes them; when the disk is so slow that its queue is full, lines are
-//! dropped and counted rather than letting anybody wait. `tracing` is for diagnostics of the process itself.
+//! It receives engine notices and lines from monitors, their libraries and the driver, in the order reported. A thread
+//! writes them; when the disk is so slow that its queue is full, lines are dropped and counted rather than blocking the
+//! caller. `tracing` is for diagnostics of the process itself.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufWriter, Write};

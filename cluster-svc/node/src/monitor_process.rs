@@ -1,7 +1,7 @@
 //! One Resource Monitor process: starting it, talking with it, and being certain that it is gone.
 //!
-//! The task of a process ends with exactly one [`MonitorEvent::Ended`], and only when neither the process nor anything it
-//! has started is left. What the process prints on its output goes to the cluster log line by line.
+//! Each process's task ends with exactly one [`MonitorEvent::Ended`], sent only once the process and all its
+//! descendants are gone. Its output goes to the cluster log line by line.
 
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};

@@ -1,4 +1,4 @@
-//! All Resource Monitors of this node: which resource is in which process, and which questions wait for an answer.
+//! All Resource Monitors of this node: which resource is in which process, and which requests are outstanding.
 //!
 //! Lives in the node's task; everything here returns at once.
 

@@ -1,8 +1,8 @@
 //! The task that owns the engine: events in through one bounded inbox, effects carried out in order after each step.
 //!
-//! Nothing in here waits for a disk, a socket or a process. The store, each peer and each monitor have tasks or threads of
-//! their own with bounded queues, and what they have to say comes back as an [`Input`]. When the disk falls behind, the
-//! task stops taking inputs until it has caught up; the inbox fills, and with it the sockets of the others.
+//! Nothing in here waits for a disk, a socket or a process. The store, each peer and each monitor have tasks or threads
+//! of their own with bounded queues, and each result comes back as an [`Input`]. When the disk falls behind, the task
+//! stops taking inputs until it has caught up; the inbox fills, and with it the peers' sockets.
 
 mod clients;
 mod input;

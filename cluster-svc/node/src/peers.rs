@@ -1,9 +1,8 @@
-//! The connections that this node opens to each of the others, and what is known of their services. Those that they open to
-//! it are in `listener`.
+//! Outgoing connections to the other nodes, and what is known about their services. Incoming ones are in `listener`.
 //!
-//! The node's task hands a frame to [`Peers::send`] and goes on; a frame that cannot be sent now is dropped, because the
-//! engines are made for lost messages and not for late ones. Each connection has a task and a bounded queue, and is opened
-//! again with a growing pause when it ends.
+//! The node's task hands a frame to [`Peers::send`] and goes on; a frame that cannot be sent now is dropped, because
+//! the engines are designed for lost messages, not late ones. Each connection has a task and a bounded queue, and
+//! reconnects with backoff.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -1,13 +1,12 @@
-//! Where a node lives, and whether its folder is the one that it wrote.
+//! A node's home folder, and detecting whether it is a copy.
 //!
-//! A folder can be copied, and put back from a backup. Then it has forgotten what the node promised since, and perhaps the
-//! original is still at work. So the identity file says which folder is the node's home, and which files it and the store
-//! are: as the system knows them, by their number and the moment of their birth, which no copy has in common with its
-//! original. The identity file is replaced as a whole at each start, so also a copy that was written over the present files
-//! is noticed, unless it was made in the last life of the service.
+//! A copied or restored folder lacks what the node has acknowledged since, and the original may still be running. So
+//! the identity file records the node's home folder, and the inode number and creation time of itself and the store,
+//! which no copy shares with its original. The identity file is replaced at each start, so even a copy written over the
+//! existing files is detected, unless it was taken during the last incarnation.
 //!
-//! What this cannot see is a disk that went back below the file system. For that there are the other nodes, who remember
-//! how far a store reached (`cluster-engine/src/hearing.rs`).
+//! A disk rolled back below the file system goes undetected here. The other nodes catch that: they remember how far
+//! each store had got (`cluster-engine/src/hearing.rs`).
 
 use std::fs::{self, Metadata};
 use std::io;

@@ -3,8 +3,8 @@
 //! monitor, `run/monitor-*.lock`. On Linux there are four signs of that, and one is enough: it has the file open, which it
 //! inherited; its environment names the file; it is in the control group of that monitor; it descends from one of those.
 //!
-//! Numbers of processes are given out again, so each file also keeps the moment at which the system says that the process
-//! was born; a number whose process was born at another moment is a stranger and is never signalled.
+//! PIDs are reused, so each file also records the process start time reported by the OS. A process with a different
+//! start time is unrelated and is never signalled.
 
 use std::collections::BTreeSet;
 use std::fs;

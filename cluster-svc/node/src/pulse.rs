@@ -1,7 +1,8 @@
-//! What clients read of the node's thread without asking it: how far it is, and how long it was busy without a look at its inbox and its timers.
+//! Status that clients read without calling the node's thread: its progress, and how long it ran without checking its
+//! inbox and timers.
 //!
-//! Heartbeats and leases hang on that thread: whatever keeps it busy for long makes the others believe that the node is
-//! gone. The time is counted in processor time of the thread, so that a machine that is busy otherwise is not blamed on us.
+//! Heartbeats and leases depend on that thread: if it stays busy too long, peers consider the node lost. Thread CPU
+//! time is measured, so other load on the machine does not count.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,6 +1,6 @@
-//! The cluster registry as people and other programs can read it, beside the journal of a node: in sled and as `.reg` text, as of
-//! the last snapshot. The last resort, on which nothing depends, so it has a thread of its own: a disk that is full, or a damaged
-//! copy that cannot be opened, keeps no promise of the node waiting.
+//! A readable copy of the cluster registry as of the last snapshot, next to the journal, in sled and as `.reg` text. It
+//! is a last resort that nothing depends on, so it has its own thread: a full disk or a corrupt copy never delays the
+//! node's acknowledgements.
 
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};

@@ -1,4 +1,4 @@
-//! The recorder: every event that this node's engine took, with its time and the number of effects that came of it.
+//! The recorder: every event that this node's engine received, with its time and the number of effects it produced.
 //!
 //! A simulator that feeds the same events at the same times to an engine on the same store gets the same effects; the
 //! count tells where a replay first differs. The file begins with a [`RecordHead`]; then comes one [`RecordStep`] after

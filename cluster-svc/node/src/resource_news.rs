@@ -1,18 +1,18 @@
-//! What resource libraries are told when the cluster changes around them: the internal control codes (reference 01.8, 05.4).
+//! Internal control codes that notify resource libraries of cluster changes (reference 01.8, 05.4).
 //!
-//! Each change of an [`Update`] that a library can hear of becomes a control code: dependencies, owners, names, nodes, groups, the
-//! state of a provider, the deletion. They go to the instances that are open on this node, and type codes once to each type that has
-//! one; answers do not matter. Every node does so for itself, so every instance hears, wherever it is.
+//! Each change in an [`Update`] that concerns a library becomes a control code: dependencies, owners, names, nodes,
+//! groups, the state of a provider, deletion. They go to the instances that are open on this node, and type codes once
+//! to each type that has one; responses are ignored. Every node does this, so every instance is notified.
 //!
 //! `STATE_CHANGE_REASON` goes out before each Offline and Terminate; the monitor passes it on to libraries that want it.
 //!
-//! Some go only to who has asked for them by its characteristics: a new owner (`NOTIFY_OWNER_CHANGE`), the end of a drain of
-//! this node (`NOTIFY_DRAIN_COMPLETE`), the operation that an Offline belongs to (`GET_OPERATION_CONTEXT`), and the deletion,
-//! on other nodes than the owner's. Where the reference leaves the buffers open, there is none.
+//! Some go only to libraries that request them in their characteristics: a new owner (`NOTIFY_OWNER_CHANGE`), the end
+//! of a drain of this node (`NOTIFY_DRAIN_COMPLETE`), the operation that an Offline belongs to
+//! (`GET_OPERATION_CONTEXT`), and deletion on non-owner nodes. Where the reference specifies no buffer, none is sent.
 //!
-//! Not here: `STARTING_PHASE1` and `2`, which a monitor sends when it has started a type, and `CHECK_DRAIN_VETO`, on whose
-//! answer the drain depends (`cluster_engine::state`, drain). Never sent, because nothing in this cluster corresponds:
-//! docs/resource-types.md says which.
+//! Not here: `STARTING_PHASE1` and `2`, which a monitor sends when it has started a type, and `CHECK_DRAIN_VETO`, on
+//! whose answer the drain depends (`cluster_engine::state`, drain). Codes with no equivalent here are never sent;
+//! docs/resource-types.md lists them.
 
 use clusreg::VecSet;
 use cluster_engine::state::{ClusterState, Delta, MoveKind, Object, Resource, ResourceState, Update};

@@ -1,17 +1,17 @@
-//! The secret of a cluster, and how two services prove to each other that they know it, without saying it.
+//! The cluster secret, and how two services prove to each other that they know it without revealing it.
 //!
-//! Whoever knows the secret belongs to the cluster. Each connection between services begins so:
+//! Knowing the secret proves membership. Every connection between services starts as follows:
 //!
-//! 1. The caller sends its version and a number that was never used before.
-//! 2. The listener answers with a number of its own, and a proof. A caller that finds the proof wrong says nothing more: a
+//! 1. The caller sends its version and a nonce.
+//! 2. The listener responds with its own nonce and a proof. If the proof is wrong, the caller sends nothing more: a
 //!    program that took the port of a node that is down learns nothing of the cluster, not even its name.
 //! 3. The caller sends its first message with a proof.
 //!
-//! A proof is an HMAC-SHA-256, keyed with the secret, of who proves, both numbers, both addresses of the connection, and what
-//! is said. So none can be used again, for another message, or in the other direction. The addresses keep somebody who sits
-//! between two services from passing their proofs on: each of them would see another address than the other one. What
-//! follows on the connection is neither signed nor hidden; between two addresses of the same computer nobody can get in. Between
-//! machines all of this goes over TLS ([`super::tls`]), which keeps out who sits between them.
+//! A proof is an HMAC-SHA-256, keyed with the secret, over the prover's role, both nonces, both connection addresses
+//! and the message. So it cannot be replayed, used for another message or reflected. The addresses stop a man in the
+//! middle from relaying proofs, since the two ends would see different ones. Later traffic is neither signed nor
+//! encrypted, as local connections cannot be intercepted. Between machines everything runs over TLS ([`super::tls`]),
+//! which prevents interception.
 
 use std::fmt;
 use std::io;

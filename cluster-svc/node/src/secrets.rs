@@ -1,21 +1,22 @@
-//! The secrets that a node knows while its cluster gets another one (`cluster rotate-secret`), and afterwards.
+//! The secrets that a node holds during and after a rotation (`cluster rotate-secret`).
 //!
-//! Whoever was evicted still knows the secret of the cluster, and so does an old backup. So a cluster on several machines can get
-//! another one while everything runs:
+//! Evicted nodes and old backups still have the cluster secret, so a multi-machine cluster can rotate it while running:
 //!
-//! 1. The node that is asked draws the next secret. The nodes agree on its mark, which tells nothing of it ([`NEXT`]).
-//! 2. It gives the secret to every member that is up. A member takes the one that was agreed upon and no other, says yes when it is in
-//!    its identity file, and accepts both from then on. What it shows itself is still the present one.
-//! 3. When all have said yes, the nodes agree that this is the secret now ([`PRESENT`]). Whoever reads that entry of the log uses it,
-//!    refuses the former one, and ends the connections that were made with it.
+//! 1. The node that gets the request generates the next secret. The cluster commits its fingerprint, which reveals
+//!    nothing about it ([`NEXT`]).
+//! 2. The node sends the secret to every member that is up. A member takes only the committed one, acknowledges once it
+//!    is in its identity file, and then accepts both. It still presents the current one.
+//! 3. Once all have acknowledged, the cluster commits the switch ([`PRESENT`]). A node that applies this entry uses the
+//!    new secret, refuses the old one and closes connections made with it.
 //!
-//! This can be broken off anywhere, by the loss of any node, and begun again. Before the third step nobody has given up the present
-//! secret. After it everybody who has not read the entry yet accepts both, and so hears of it from the others.
+//! The loss of any node may interrupt this at any point, and it can be restarted. Before the third step no node has
+//! dropped the current secret. After it, nodes that have not applied the entry accept both, and so receive it from the
+//! others.
 //!
-//! A member that is down meanwhile hears nothing. Nobody could tell it from an evicted machine that calls itself by its name, so it
-//! is refused, and joins again with a new token.
+//! A member that is down misses the rotation. It is indistinguishable from an evicted machine using its name, so it is
+//! refused and must rejoin with a new token.
 //!
-//! The former secrets are kept for one purpose: resource libraries had things encrypted with them ([`super::vault`]).
+//! Old secrets are kept only to decrypt data that resource libraries encrypted with them ([`super::vault`]).
 
 use clusreg::{Batch, Hive, Value};
 use tokio::sync::watch;

@@ -1,6 +1,6 @@
-//! Generic Services: the same type in two monitors, for services of this machine and for those of Windows under Wine.
+//! Generic Service: one type in two monitors, for native services and for Windows services under Wine.
 //!
-//! `ServiceName` says which, and that is set after the resource was opened. So it is looked at again before each Online, and a
+//! `ServiceName` decides which, but is set after the resource is opened. So it is rechecked before each Online, and a
 //! resource that is in the wrong monitor is closed there and opened in the other one.
 
 use std::path::PathBuf;

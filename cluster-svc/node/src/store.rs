@@ -1,11 +1,11 @@
 //! The durable part of a node: the replicated log, its hard state and its snapshots, in a journal (`journal`).
 //!
-//! One thread owns the files. It takes the engine's writes in the order in which they were asked for, makes those that wait safe
-//! with one sync, and then says up to which number everything is. With each snapshot a readable copy of the cluster registry is
-//! written beside the journal (`readable`).
+//! One thread owns the files. It takes the engine's writes in order, makes all pending ones durable with one sync, then
+//! reports the highest durable sequence number. With each snapshot a readable copy of the cluster registry is written
+//! beside the journal (`readable`).
 //!
-//! A journal belongs to one voter id for life and says so: one that was swapped, or emptied behind the service's back, has
-//! forgotten its promises and is refused.
+//! A journal is permanently bound to one voter id and records it. One that was swapped or emptied externally has lost
+//! acknowledged writes and is refused.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, Sender, channel};

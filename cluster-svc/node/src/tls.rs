@@ -1,8 +1,8 @@
 //! Connections between nodes: plain ones between addresses of the same computer, and TLS between machines.
 //!
-//! On a network both sides show a certificate of the authority of their cluster ([`super::authority`]). A certificate is made when
-//! the node starts, and anew long before it ends; connections that are open go on. Who shows none is a newcomer with a join
-//! token ([`super::admission`]), and nothing else is listened to.
+//! On a network both sides present a certificate from the cluster's CA ([`super::authority`]). Certificates are issued
+//! at node startup and renewed well before expiry, without affecting open connections. A caller without one may only
+//! present a join token ([`super::admission`]).
 
 use std::fmt;
 use std::io;

@@ -1,8 +1,8 @@
-//! The token of a cluster: whoever knows it may do everything, because a cluster runs what it is told to with the rights of
-//! its owner. It stands in a file of the directory that all nodes see, which only the owner can read; the first process of a
-//! cluster makes it. Programs find it by asking the cluster where it is (`resapi_sys_mock::access`).
+//! The cluster token grants full access, since a cluster runs any command with its owner's privileges. The cluster's
+//! first process creates it in an owner-only file in the shared directory. Programs ask the cluster where to find it
+//! (`resapi_sys_mock::access`).
 //!
-//! Who has removed the file and starts the cluster again has another token.
+//! To get a new token, delete the file and restart the cluster.
 
 use std::io;
 use std::path::{Path, PathBuf};

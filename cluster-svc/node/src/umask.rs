@@ -1,8 +1,8 @@
-//! Whose files a process makes: those of a Cluster service are for its owner alone, whichever library writes them. What users'
-//! resources write has the rights that the user wants, so a monitor has the user's umask again.
+//! File permissions: the Cluster service's files are owner-only, whichever library writes them. Files written by
+//! resources should follow the user's settings, so monitors get the user's umask back.
 //!
-//! The umask is handed down from process to process and one that was changed cannot be asked for, so the user's travels in an
-//! environment variable.
+//! The umask is inherited and its original value is lost once changed, so the user's is passed in an environment
+//! variable.
 
 use std::sync::OnceLock;
 

@@ -1,9 +1,9 @@
-//! What resource libraries keep secret (ClusterEncrypt): encrypted at one node, read at every other one, also after a failover.
+//! Resource library secrets (ClusterEncrypt): encrypted on one node, readable on any other, even after a failover.
 //!
-//! Each resource has a key of its own for each name that a library gives one. It is made from the secret of the cluster, which
-//! every member has in a file that only its owner can read, so no key is ever stored or sent. What is encrypted can lie in the
-//! cluster registry, in exports and in checkpoints, and says nothing there. It is no secret to whoever may change the cluster:
-//! such a program can ask any node to decrypt it, as the library does.
+//! There is one key per resource and library-chosen key name. Keys are derived from the cluster secret, which every
+//! member has in an owner-only file, so none is ever stored or sent. Ciphertext can safely be kept in the cluster
+//! registry, exports and checkpoints. It is not protected from clients with write access: they can ask any node to
+//! decrypt it, as the library does.
 
 use chacha20poly1305::aead::{Aead, Generate};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};

@@ -1,4 +1,4 @@
-//! What the services of different nodes say to each other, and how it becomes bytes.
+//! The messages between nodes and their encoding.
 //!
 //! Messages are frames (`cluster_api::frame`). A connection begins with both sides proving that
 //! they know the secret of the cluster ([`super::secret`]). With its proof the caller sends a [`First`]: a member says hello, a

@@ -1,16 +1,16 @@
 //! The store of the quorum witness, while this node hosts it: on the quorum device, not on a disk of this node.
 //!
-//! One thread owns it and does what the engine asks for in the order in which it was asked; the node's task never waits
-//! for the device. The rules that make a moving voter safe are those of docs/witness.md, and each is kept in one place:
+//! One thread owns it and executes the engine's requests in order; the node's task never waits for the device. The
+//! rules that make a moving voter safe are those of docs/witness.md, and each is enforced in one place:
 //!
 //! - R1: each epoch has a folder of its own, made by a copy ([`device`]).
-//! - R2, R3: what waits is written, made durable with one flush, then the ownership is read anew, and only then is
-//!   anything said: that it is durable, that the witness is still here, or a message of the witness ([`Host::settle`]).
-//! - R6: after the first failed check, and after any error, the store is closed, the loss is said once, and nothing more
-//!   for that epoch.
+//! - R2, R3: pending data is written, made durable with one flush, then ownership is rechecked, and only then is
+//!   anything sent: a durability report, a liveness report or a witness message ([`Host::settle`]).
+//! - R6: after the first failed check, and after any error, the store is closed, the loss is reported once, and nothing
+//!   more for that epoch.
 //!
-//! A device can hang for ever, and its thread with it. So each take begins a new *session*, and so does giving up; what the
-//! thread still says about an older one is dropped ([`Witness::is_current`]).
+//! A device can hang for ever, and its thread with it. So each acquisition or release starts a new *session*, and late
+//! reports from an older one are dropped ([`Witness::is_current`]).
 
 mod device;
 mod place;

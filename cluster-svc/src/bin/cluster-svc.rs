@@ -1,5 +1,5 @@
-//! The Cluster service as an executable of its own. The same file is also the Resource Monitor that the service starts, and the
-//! guard of applications that the monitor starts.
+//! The Cluster service as a standalone executable. The same file is also the Resource Monitor that the service starts,
+//! and the application guard that the monitor starts.
 #![forbid(unsafe_code)]
 
 use std::ffi::OsString;

@@ -1,4 +1,4 @@
-//! The `cluster` command. The same file is also the Cluster service, the Resource Monitor and the guard of applications of
+//! The `cluster` command. The same file is also the Cluster service, the Resource Monitor and the application guard of
 //! the clusters that it starts.
 #![forbid(unsafe_code)]
 

@@ -1,13 +1,12 @@
-//! A quorum-capable resource type of one's own: "Lease Lock", a lock file that one node holds with a lease.
+//! A custom quorum-capable resource type: "Lease Lock", a lock file that one node holds with a lease.
 //!
-//! The device is a file that all nodes see. Who owns it has written its name and a serial number into it, and writes a
-//! greater number again and again: that is what defending means (docs/resource-types.md). A challenger that sees the same
-//! number for a lease and a half takes the file over; the former owner notices at its next renewal, and says that the quorum
-//! is lost.
+//! The device is a file that all nodes see. The owner writes its name and a serial number into it, and defends it by
+//! repeatedly incrementing the number (docs/resource-types.md). A challenger that sees the same number for a lease and
+//! a half takes the file over; the former owner notices at its next renewal, and reports quorum loss.
 //!
 //! 1. *Arbitrate*: read the file. Free, or ours: write our name, read it again after a moment, start to defend.
 //!    Somebody else's: wait until nothing has changed for a lease and a half, then take it over.
-//! 2. *Defend*: every third of the lease, if the file is still ours, write it anew. If it is not: `QuorumLost`.
+//! 2. *Defend*: every third of the lease, if the file is still ours, rewrite it. If it is not: `QuorumLost`.
 //! 3. *Release*: stop defending, and leave the file free.
 //!
 //! As an ordinary resource, for which nobody arbitrates, it takes the lock in *Online* and defends it all the same; a loss is

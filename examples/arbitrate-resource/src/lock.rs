@@ -1,12 +1,12 @@
 //! The lock file: who owns it, until when, and how it changes hands.
 //!
-//! The file is never written in place: a new one is made beside it and renamed over it, so that a reader sees one owner or
-//! another, and never half of one. A lease is counted by the reader: it has seen the same serial number for so long. Clocks of
-//! different nodes are never compared.
+//! The file is never written in place: a new one is made beside it and renamed over it, so that a reader sees one owner
+//! or another, and never half of one. The reader times the lease by how long the serial number stays unchanged. Clocks
+//! of different nodes are never compared.
 //!
-//! A file has no compare-and-swap. Of two challengers that write at the same time the one whose file stays has the lock, and
-//! the other one finds that out when it looks again a tenth of a lease later, at the latest when it renews. A device with an
-//! atomic operation, as a SCSI reservation is one, does not need this moment.
+//! A file has no compare-and-swap. If two challengers write at once, the one whose file survives has the lock; the
+//! other finds out when it rereads a tenth of a lease later, or at the latest when it renews. A device with an atomic
+//! operation, such as a SCSI reservation, needs no such delay.
 
 use std::io;
 use std::path::PathBuf;

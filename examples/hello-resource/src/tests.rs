@@ -1,4 +1,4 @@
-//! The life of a greeting, without a cluster.
+//! Lifecycle tests, without a cluster.
 
 use resapi::Value;
 use resapi::testing::{self, Outcome};

@@ -1,13 +1,13 @@
-//! A resource type that stands in for any other: it takes as long as it is told, fails as often as it is told, and hangs
-//! when it is told to. `cluster scenario run --real` plays the resources of a scenario with it.
+//! A resource type that stands in for any other: it delays, fails and hangs on demand. `cluster scenario run --real`
+//! uses it for a scenario's resources.
 //!
-//! All that it knows lies in one folder, the private property `Folder`, which all nodes see:
+//! All its state is in one shared folder, named by the private property `Folder`:
 //!
 //! | file | what it holds |
 //! |---|---|
-//! | `manner` | what to do, see [`manner`]; whoever directs the play replaces it |
-//! | `fail` | while it is there, the resource is not alive; it is taken away by the failure that it causes |
-//! | `NODE.runs` | locked while the resource is online on that node: the lock ends with the process, whatever ends that |
+//! | `manner` | what to do, see [`manner`]; the scenario runner replaces it |
+//! | `fail` | while it exists, the resource is not alive; the resulting failure removes it |
+//! | `NODE.runs` | locked while the resource is online on that node; released however the process exits |
 #![forbid(unsafe_code)]
 
 pub mod manner;

@@ -1,5 +1,5 @@
-//! What a stand-in does, as it stands in the file `manner`: one word and one number per line. Read at every call and
-//! replaced as a whole, by the director of the play and by the stand-in itself when it has counted a failure.
+//! A stand-in's behaviour, set in the file `manner`: one word and one number per line. Read on every call, and replaced
+//! atomically by the scenario runner, or by the stand-in when it counts a failure.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,4 +1,4 @@
-//! The lives of a stand-in, without a cluster.
+//! Lifecycle tests, without a cluster.
 
 use std::time::Duration;
 

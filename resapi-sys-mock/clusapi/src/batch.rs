@@ -1,5 +1,5 @@
-//! Batches of the cluster registry (reference 06.4): changes that happen all or not at all, reads that are made together, and
-//! notifications that deliver the changes of others in the same form.
+//! Cluster registry batches (reference 06.4): atomic changes, batched reads, and notifications that deliver other
+//! clients' changes in the same form.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};

@@ -1,7 +1,7 @@
-//! Control codes (reference 05): one function for each kind of object, each with the forms that came later.
+//! Control codes (reference 05): one function for each kind of object, each with its later variants.
 //!
-//! The output is cut to the caller's buffer here: too small is 234 with the size needed. Codes with the access bit "write"
-//! need a handle with the right to change.
+//! Output is fitted to the caller's buffer here: a short buffer returns 234 and the required size. Codes with the
+//! "write" access bit need a handle with change access.
 
 use core::ffi::c_void;
 

@@ -1,7 +1,7 @@
 //! Which cluster a name means (reference 08.1).
 //!
-//! NULL, `.`, `localhost` and 127.0.0.1 are the cluster of this computer, see [`resapi_sys_mock::access::whereabouts`]. A name with a
-//! port is an address. Any other name is that of the cluster just described, or of one of its nodes.
+//! NULL, `.`, `localhost` and 127.0.0.1 are the local cluster, see [`resapi_sys_mock::access::whereabouts`]. A name
+//! with a port is an address. Any other name is that of the cluster just described, or of one of its nodes.
 
 use resapi_sys_mock::access::whereabouts::local_endpoint;
 use resapi_sys_mock::codes::win32::{EPT_S_NOT_REGISTERED, RPC_S_SERVER_UNAVAILABLE};

@@ -1,6 +1,6 @@
-//! Enumerations that hand out names (reference 08.2): open, count, one by one, close.
+//! Enumerations that return names (reference 08.2): open, count, iterate, close.
 //!
-//! The list is fixed when it is opened. Past its end is 259; a buffer that is too small is 234 with the length needed.
+//! The list is fixed when opened. Reading past the end returns 259; a short buffer returns 234 and the required length.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Enumerations that hand out items: id, name, owner and properties in one buffer (reference 08.2).
+//! Enumerations that return items: id, name, owner and properties in one buffer (reference 08.2).
 //!
-//! The buffer begins with the structure; what its pointers point to follows in the same buffer. Without a buffer, or with one
-//! that is too small, the answer is 234 and the size needed.
+//! The buffer holds the structure, followed by the data it points to. A missing or short buffer returns 234 and the
+//! required size.
 
 use std::sync::Arc;
 

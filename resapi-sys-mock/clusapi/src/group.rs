@@ -1,4 +1,4 @@
-//! Groups: making, opening, moving, bringing on and off line, owners.
+//! Groups: create, open, move, online, offline, owners.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

@@ -1,5 +1,5 @@
-//! Sets of groups, dependencies between groups and sets, and affinity rules (reference 03.6). Groups start in the order that
-//! dependencies and sets say; affinity rules can be made, listed, changed and asked for, but groups are not placed by them.
+//! Group sets, dependencies between groups and sets, and affinity rules (reference 03.6). Groups start in the order
+//! that dependencies and sets require; affinity rules influence their placement.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

@@ -1,7 +1,7 @@
-//! Handles: numbers that stand for things of this library (reference 08.1).
+//! Handles: numbers that identify this library's objects (reference 08.1).
 //!
-//! A number is used once in the life of a process, so that a handle that was closed, made up or of another kind is told from a
-//! good one: the answer is 6. Things are counted: a call that runs while its handle is closed ends in good order.
+//! Numbers are never reused within a process, so a closed, forged or wrong-kind handle is detected and returns 6.
+//! Objects are reference counted, so a call completes safely if its handle is closed meanwhile.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};

@@ -1,4 +1,4 @@
-//! Networks and network interfaces: what the cluster registry says of them.
+//! Networks and network interfaces: as recorded in the cluster registry.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

@@ -1,8 +1,8 @@
-//! Notification ports: queues of events, who has registered for what, and the threads that bring the news (reference 08.3).
+//! Notification ports: event queues, registrations, and the threads that fetch events (reference 08.3).
 //!
-//! A session with a port has one thread that asks its node for news, again and again, and hands each event to every port that
-//! has registered for it. It ends when no port is left. When the node goes away the ports hear CLUSTER_CHANGE_CLUSTER_STATE,
-//! when one answers again CLUSTER_CHANGE_CLUSTER_RECONNECT.
+//! A session with ports has one thread that polls its node and delivers each event to every port registered for it. It
+//! exits when no port is left. Ports receive CLUSTER_CHANGE_CLUSTER_STATE when the node is lost, and
+//! CLUSTER_CHANGE_CLUSTER_RECONNECT when one responds again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};

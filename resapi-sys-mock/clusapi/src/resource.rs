@@ -1,4 +1,4 @@
-//! Resources: making, opening, bringing on and off line, owners and dependencies.
+//! Resources: create, open, online, offline, owners and dependencies.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

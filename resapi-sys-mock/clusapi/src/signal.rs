@@ -1,6 +1,6 @@
-//! What a program waits for beside a notification port: a handle that is up while events wait.
+//! A notification port's waitable handle, signalled while events are queued.
 //!
-//! On Windows an event of the system, which WaitForSingleObject takes. Elsewhere a descriptor that poll finds readable.
+//! On Windows it is an event for WaitForSingleObject; elsewhere, a descriptor that polls as readable.
 
 use resapi_sys_mock::abi::HANDLE;
 

@@ -1,7 +1,7 @@
-//! What belongs to the calling thread: its last error, and whether a call comes from inside of another one.
+//! Per-thread state: the last error, and whether a call is nested in another.
 //!
-//! `libresutils` is written on the functions of this library. What it calls for its caller is not held against the call guard
-//! a second time: it says so with [`WolfdenInside`].
+//! `libresutils` is built on this library. It marks its nested calls with [`WolfdenInside`] so that the call guard does
+//! not check them again.
 
 #[cfg(not(windows))]
 use core::ffi::c_void;

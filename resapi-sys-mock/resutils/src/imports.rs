@@ -1,4 +1,4 @@
-//! What this library imports of `libclusapi`. The build script reads the names off this file.
+//! What this library imports from `libclusapi`. The build script reads names from this file.
 
 use core::ffi::c_void;
 

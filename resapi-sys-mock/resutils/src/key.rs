@@ -1,4 +1,4 @@
-//! A key of the cluster registry, by the functions of libclusapi: the store behind property tables, and value helpers.
+//! A cluster registry key accessed through libclusapi: the store behind property tables, and value helpers.
 
 use resapi_sys_mock::abi::{HKEY, KEY_ALL_ACCESS, KEY_READ};
 use resapi_sys_mock::codes::win32::*;

@@ -1,8 +1,8 @@
 //! The utilities for resource DLLs as a native library (`libresutils.so`): every function of `resutils.dll`, with its name and
 //! C signature.
 //!
-//! As on Windows it is written on the functions of `libclusapi` and knows nothing of the Cluster service itself. What has
-//! rules of its own is safe code in `resapi_sys_mock`: property lists, property tables, parameter blocks.
+//! As on Windows it is built on `libclusapi` and knows nothing of the Cluster service itself. The logic is safe code in
+//! `resapi_sys_mock`: property lists, property tables, parameter blocks.
 //!
 //! | file | functions |
 //! |---|---|
@@ -13,7 +13,7 @@
 //! | `workers` | threads of a resource DLL |
 //! | `paths` | paths and environment |
 //! | `faults` | health faults |
-//! | `services` | services of the service control manager, which there is among Windows programs only |
+//! | `services` | service control manager functions (Windows builds only) |
 //! | `crypt` | what a resource keeps secret |
 //! | `outside` | shared volumes, which have only a documented error here |
 #![warn(missing_docs)]

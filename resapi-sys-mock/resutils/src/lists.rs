@@ -1,7 +1,7 @@
 //! Property lists: finding one property by name, and parsing one entry after the other.
 //!
-//! What a finder hands out by pointer is a copy from LocalAlloc; a malformed list is 13, a missing property 2. A parser looks at
-//! the entry that it is given, compares it with the old value and the range, and moves the list on.
+//! Pointers returned by the find functions are LocalAlloc copies; a malformed list returns 13, a missing property 2. A
+//! parse function checks one entry against the old value and the range, then advances the list.
 
 use core::ffi::c_void;
 

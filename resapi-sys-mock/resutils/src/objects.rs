@@ -1,4 +1,4 @@
-//! Resources, groups and nodes: going through them, comparing them, core resources, what roles there are (reference 08.4).
+//! Resources, groups and nodes: enumeration, comparison, core resources, roles (reference 08.4).
 
 use core::ffi::c_void;
 

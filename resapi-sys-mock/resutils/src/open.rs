@@ -1,4 +1,4 @@
-//! Handles of libclusapi that are closed at the end, and the few questions that several files ask.
+//! Self-closing libclusapi handles, and a few queries shared by several files.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

@@ -1,4 +1,4 @@
-//! Cluster shared volumes, of which there are none: each function checks its arguments and answers the documented error.
+//! Cluster shared volumes, which are unsupported: each function checks its arguments and returns the documented error.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::codes::win32::*;

@@ -1,7 +1,7 @@
-//! Services of Windows: started, stopped and described by resource DLLs (reference 08).
+//! Windows services: started, stopped and described by resource DLLs (reference 08).
 //!
-//! Where this library is a Windows DLL there is a service control manager, and the functions drive it. Elsewhere there is none, so no
-//! service exists: they check their arguments and say so.
+//! In the Windows build these functions drive the service control manager. Elsewhere they check their arguments and
+//! report that the service does not exist.
 
 use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi_sys_mock::abi::*;

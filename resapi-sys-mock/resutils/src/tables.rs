@@ -1,7 +1,7 @@
 //! Property tables and parameter blocks (reference 08.4).
 //!
-//! The buffer rule of this family: `returned` hears how many bytes were written, `required` how many are needed when the
-//! buffer is too small (234).
+//! Buffer convention: `returned` receives how many bytes were written, `required` how many are needed when the buffer
+//! is too small (234).
 
 use core::ffi::c_void;
 

@@ -1,7 +1,7 @@
 //! Workers: the threads of a resource DLL (reference 01.10).
 //!
-//! A worker is a thread of the system and a structure of the caller, which says to the thread that it should end. The handle in
-//! the structure is a number of this library; the structure belongs to the caller and must stay until the worker has ended.
+//! A worker is an OS thread plus a structure that signals it to stop. The handle in the structure is a number issued by
+//! this library. The caller owns the structure, which must outlive the worker.
 
 use core::ffi::c_void;
 use std::collections::HashMap;

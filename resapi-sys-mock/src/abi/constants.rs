@@ -1,4 +1,4 @@
-//! Numbers of `resapi.h` and `clusapi.h` that are neither control codes nor errors (reference 01, 02.1).
+//! Values in `resapi.h` and `clusapi.h` that are neither control codes nor errors (reference 01, 02.1).
 
 use super::types::{
     CLUSTER_RESOURCE_APPLICATION_STATE, CLUSTER_RESOURCE_CLASS, CLUSTER_RESOURCE_STATE,

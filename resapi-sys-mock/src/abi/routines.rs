@@ -1,8 +1,8 @@
 //! Function pointer types: the entry points of a resource DLL and the callbacks of the monitor (reference 01.3 - 01.6).
 //!
-//! Every `P..ROUTINE` is nullable, as in C. `STARTUP_ROUTINE` and `STARTUP_EX_ROUTINE` are the plain function
-//! types, for looking the exports up. The promise behind every pointer is the same: text is NUL-terminated
-//! UTF-16, a buffer has the length given beside it, and nothing is kept after the call unless said.
+//! Every `P..ROUTINE` is nullable, as in C. `STARTUP_ROUTINE` and `STARTUP_EX_ROUTINE` are the plain function types,
+//! for looking the exports up. Every pointer has the same contract: text is NUL-terminated UTF-16, a buffer has the
+//! length given beside it, and nothing is kept after the call unless noted.
 
 use core::ffi::c_void;
 

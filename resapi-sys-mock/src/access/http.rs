@@ -1,4 +1,4 @@
-//! The little of HTTP that a program needs to reach a node: one request at a time on one connection, and the answer's head.
+//! The minimal HTTP needed to reach a node: one request at a time on one connection, and the response headers.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::net::{TcpStream, ToSocketAddrs};

@@ -1,15 +1,16 @@
-//! How a program gets in, without anybody typing anything.
+//! Client authentication without user input.
 //!
-//! A cluster lets in who has its token, which stands in a file that only the owner of the cluster can read. The way from the
-//! address to the token:
+//! Access requires the cluster token, kept in a file that only the cluster's owner can read. A client gets from the
+//! address to the token as follows:
 //!
-//! 1. The program asks without a token, and sends a word that was never used before ([`WORD_HEADER`]).
+//! 1. The program sends a request with no token, but with a nonce ([`WORD_HEADER`]).
 //! 2. The server refuses (401) and says where the file is ([`FILE_HEADER`]).
-//! 3. It also proves that it knows the token itself ([`PROOF_HEADER`]): with the word and its own port, sealed by the token.
-//! 4. The program reads the file, checks the proof, and only then shows the token.
+//! 3. It also proves that it knows the token itself ([`PROOF_HEADER`]): an HMAC of the nonce and its port, keyed with
+//!    the token.
+//! 4. The program reads the file, checks the proof, and only then sends the token.
 //!
-//! Without step 3 a stranger who listens where a cluster has been, or at the usual port, would be told the token of a cluster
-//! that runs elsewhere. Nor can the question be passed on to that cluster, because the proof is for one port.
+//! Without step 3, an impostor listening on a cluster's former port, or the default one, would receive the token of a
+//! cluster running elsewhere. Nor can it relay the request to that cluster, because the proof is bound to one port.
 
 pub mod http;
 pub mod tls;

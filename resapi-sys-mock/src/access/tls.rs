@@ -1,9 +1,8 @@
-//! Nodes on other machines are talked to over TLS, and nobody has to install a certificate for it.
+//! TLS connections to remote nodes, with no certificates to install.
 //!
-//! The certificates of all nodes are signed by the authority of their cluster. Its fingerprint is part of each token of the
-//! cluster, so whoever has one knows whom to trust. A node sends the certificate of the authority along with its own; one that
-//! comes from another authority ends the connection before anything was said. Which node answers is of no interest here: every
-//! one speaks for the cluster, so names in certificates are not looked at.
+//! All node certificates are signed by the cluster's CA, whose fingerprint is part of every token. A node sends the CA
+//! certificate along with its own; if the CA does not match, the connection is closed before any data is sent. Any node
+//! can represent the cluster, so names in certificates are not checked.
 
 use std::io::{self, Read, Write};
 use std::net::TcpStream;

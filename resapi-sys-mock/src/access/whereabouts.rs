@@ -1,5 +1,5 @@
-//! Which cluster is that of this computer: the one at the address in the environment variable `CLUSTER_ENDPOINT` (a Resource
-//! Monitor has it set to its own node), else the lab whose address stands in `wolfden/lab.json` in the user's state directory.
+//! Finds the local cluster: the one at the address in the environment variable `CLUSTER_ENDPOINT` (a Resource Monitor
+//! has it set to its own node), else the lab whose address is in `wolfden/lab.json` in the user's state directory.
 
 use std::path::PathBuf;
 

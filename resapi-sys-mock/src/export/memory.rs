@@ -1,4 +1,4 @@
-//! Memory that a function hands to its caller, who gives it back with LocalFree.
+//! Memory returned to the caller, who frees it with LocalFree.
 //!
 //! It comes from the C library's allocator, which both libraries of a process share; on Windows from LocalAlloc itself.
 

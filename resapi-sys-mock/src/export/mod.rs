@@ -1,12 +1,12 @@
-//! How `libclusapi` and `libresutils` export functions: one door for all of them, and what stands behind it.
+//! How `libclusapi` and `libresutils` export functions: one wrapper for all of them, and its support code.
 //!
-//! A function is written with [`exports!`](crate::exports): its name and C arguments, how it ends, and a body that answers
-//! `Result`. The macro makes the exported symbol of it; the door asks the call guard, runs the body, keeps a panic inside,
-//! and turns an error into what C programs expect: the code itself, or FALSE, NULL or -1 with the last error set. The same
-//! macro lists the functions in a table, with the reason where a function only has a documented error to answer, so that
-//! documentation and tests cannot forget one.
+//! Define a function with [`exports!`](crate::exports): its name, C arguments, return convention and a body that
+//! returns `Result`. The macro generates the exported symbol. The wrapper consults the call guard, runs the body,
+//! catches panics and converts errors to what C expects: the code itself, or FALSE, NULL or -1 with the last error set.
+//! The macro also lists the functions in a table, with a reason for each that only returns a documented error, so
+//! documentation and tests cannot miss one.
 //!
-//! - [`memory`]: what programs give back with LocalFree.
+//! - [`memory`]: what programs free with LocalFree.
 //! - [`pointers`]: reading and writing through the caller's pointers, with the buffer rules of reference 08.3.
 
 pub mod memory;

@@ -1,7 +1,7 @@
 //! Reading and writing through the caller's pointers (reference 08.3).
 //!
-//! NULL is told from a pointer everywhere; whether it is allowed is said by which function is called. Everything is read and
-//! written unaligned, because callers point into packed buffers.
+//! NULL is always checked; the function used determines whether it is allowed. Everything is read and written
+//! unaligned, because callers point into packed buffers.
 
 use crate::abi::{DWORD, LPCWSTR, LPWSTR};
 use crate::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_MORE_DATA};

@@ -1,14 +1,14 @@
-//! The call guard: calls that a resource DLL should not make are recognised when it makes them (reference 01.9).
+//! The call guard: detects forbidden calls by a resource DLL at run time (reference 01.9).
 //!
-//! [`table`] knows the 105 calls and judges one. The functions here are for the libraries that resource DLLs call
+//! [`table`] lists and classifies the 105 calls. The functions here are for the libraries that resource DLLs call
 //! (`clusapi`, `resutils`). Inside a Resource Monitor they ask it, in any other program they do nothing:
 //!
-//! 1. The monitor binds each such library once, through its export [`CLUSAPI_EXPORT`] or [`RESUTILS_EXPORT`], before any
-//!    resource type that was linked with it starts. The library passes the table on to [`bind`].
+//! 1. The monitor binds each such library once, through its export [`CLUSAPI_EXPORT`] or [`RESUTILS_EXPORT`], before
+//!    any resource type that was linked with it starts. The library passes the table on to [`bind`].
 //! 2. Every exported function begins with [`enter`], and a control function with [`enter_control`]. `Err` is what the
-//!    function answers at once, as its result or as last error.
+//!    function returns at once, as its result or as last error.
 //! 3. `ClusWorkerCreate` takes a [`WorkerPass`] on the thread of its caller, and the new thread works inside of
-//!    [`WorkerPass::run`]: that is how the monitor knows a worker, and whose worker it is.
+//!    [`WorkerPass::run`]: that is how the monitor identifies a worker and its owner.
 //!
 //! ```
 //! use resapi_sys_mock::guard;

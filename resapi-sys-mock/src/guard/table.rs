@@ -1,7 +1,7 @@
 //! The table of calls that a resource DLL should not make, and the verdict on one call (reference 01.9).
 //!
-//! Pure: names in, verdict out. Where a call is made from is a [`CallSite`]; how it is told apart is the business of the
-//! monitor. What the table does not name is allowed, the newer forms with another name included.
+//! Pure: names in, verdict out. The monitor determines a call's origin, its [`CallSite`]. Anything not in the table is
+//! allowed, including newer variants with different names.
 
 use crate::codes::control;
 

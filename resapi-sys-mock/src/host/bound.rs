@@ -1,4 +1,4 @@
-//! The taking side: safe calls through a [`HostTable`].
+//! The caller side: safe calls through a [`HostTable`].
 //!
 //! A [`Bound`] is made once, when the table arrives. Its methods convert text and buffers and turn a missing
 //! function into 120 (not implemented), so that a library works with a host that offers less.

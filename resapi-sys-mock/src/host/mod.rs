@@ -7,8 +7,8 @@
 //! (a plain C one) simply does not get it.
 //!
 //! - [`HostTable`] is the table, with the exact signatures of the real functions (reference 06.3).
-//! - [`Host`] is for the giving side: a safe trait; [`table`] makes the table of it.
-//! - [`Bound`] is for the taking side: safe calls through a table.
+//! - [`Host`] is the host side: a safe trait; [`table`] builds the table from it.
+//! - [`Bound`] is the caller side: safe calls through a table.
 
 mod bound;
 mod serve;

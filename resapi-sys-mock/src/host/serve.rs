@@ -1,7 +1,7 @@
-//! The giving side: from the C functions of [`HostTable`] to a safe trait.
+//! The host side: from the C functions of [`HostTable`] to a safe trait.
 //!
-//! This is the one door for calls that come in from resource libraries: pointers are checked here, text and
-//! buffers are copied here, panics end here. An implementation of [`Host`] sees only checked Rust values.
+//! This is the only entry point for calls from resource libraries: pointers are checked, text and buffers copied, and
+//! panics caught here. An implementation of [`Host`] sees only checked Rust values.
 
 use core::ffi::c_void;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,4 +1,4 @@
-//! Reading property lists and value lists from bytes that anybody may have made.
+//! Reading property lists and value lists from untrusted bytes.
 
 use std::fmt;
 

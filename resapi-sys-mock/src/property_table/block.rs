@@ -1,8 +1,8 @@
 //! Parameter blocks: the structure in which a resource DLL keeps the values of its properties (reference 04.4).
 //!
-//! `Offset` of an item says where its value is. Numbers and times are there themselves; a text is a pointer; a list, bytes and
-//! a security descriptor are a pointer, and behind it a DWORD with the number of bytes. What a pointer leads to comes from
-//! [`crate::export::memory`]. A pointer that is overwritten is not given back: two blocks may share it, as
+//! An item's `Offset` locates its value. Numbers and times are stored inline; a string is a pointer; lists, binary data
+//! and security descriptors are a pointer followed by a DWORD byte count. The data is allocated by
+//! [`crate::export::memory`]. An overwritten pointer is not freed: two blocks may share it, as
 //! ResUtilFreeParameterBlock expects.
 
 use core::ffi::c_void;

@@ -1,4 +1,4 @@
-//! Property tables: what a resource type says of its private properties, and everything that follows from it
+//! Property tables: a resource type's private property declarations and the rules derived from them
 //! (reference 04.4, 08.4).
 //!
 //! A table is an array of [`RESUTIL_PROPERTY_ITEM`](crate::abi::RESUTIL_PROPERTY_ITEM) in C. [`Table::read`] makes a safe copy

@@ -1,4 +1,4 @@
-//! What a table says of the values of a key, and of a property list that wants to set some.
+//! Applies a table's rules to a key's values and to property lists that set them.
 
 use super::item::{Item, Table};
 use crate::codes::win32::{

@@ -1,7 +1,7 @@
 //! The cluster registry without a cluster: below the key that Open was given, a monitor's own functions read and write it.
 //!
-//! So a library that was linked with `clusapi` and `resutils` finds its properties also where a monitor lives by itself, under
-//! test. Everything else needs a cluster.
+//! So a library that was linked with `clusapi` and `resutils` finds its properties even in a standalone test monitor.
+//! Everything else needs a cluster.
 
 use crate::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_NO_MORE_ITEMS, RPC_S_SERVER_UNAVAILABLE,

@@ -1,8 +1,8 @@
-//! Control calls of version 3 and 4: they may be answered later, from a thread of the library.
+//! Version 3 and 4 control calls, which may complete later on a library thread.
 //!
-//! A code that the type calls slow ([`ResourceType::SLOW_CONTROLS`]) gets a thread; its buffers belong to this library until
-//! the thread has called `EndControlCall`. Every other code is answered at once, as in version 1. On behalf of whom a call
-//! is made (version 4) makes no difference to a portable type: the token is not looked at.
+//! A code that the type marks as slow ([`ResourceType::SLOW_CONTROLS`]) gets a thread; its buffers belong to this
+//! library until the thread has called `EndControlCall`. Every other code is answered at once, as in version 1.
+//! Portable types ignore the caller's token (version 4).
 
 use core::ffi::c_void;
 

@@ -1,6 +1,6 @@
 //! Control codes that follow from the declarations of a type: private properties, class, dependencies (reference 01.8).
 //!
-//! The door answers these before the type's own `control` sees anything, so every type answers them alike.
+//! These are handled before the type's own `control` is called, so all types respond alike.
 
 use resapi_sys_mock::codes::control::{self, *};
 use resapi_sys_mock::codes::win32::{

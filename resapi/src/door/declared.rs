@@ -1,4 +1,4 @@
-//! A [`ResourceType`] as plain values, so that the door around it is compiled once and not for each type.
+//! A [`ResourceType`] as plain values, so that its ABI wrapper is compiled once and not for each type.
 
 use super::controls::{self, Answer};
 use super::monitor::QuorumLost;

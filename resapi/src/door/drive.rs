@@ -1,6 +1,6 @@
 //! The monitor's side of the table, for tests: calls the functions of a type as a monitor would, but safely.
 //!
-//! Safe, because the only tables it ever calls are those of this door, which check what they are given, and the only
+//! Safe, because the only tables it ever calls are those of this crate, which validate their arguments, and the only
 //! callbacks it hands out are the ones below.
 
 use core::ffi::c_void;

@@ -1,4 +1,4 @@
-//! The functions of the table: pointers are checked here, instances looked up, panics stopped.
+//! The table's functions: pointers are checked here, instances looked up, panics caught.
 
 use core::ffi::c_void;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
-//! One resource: its instance of the type, its workers, and what the door adds to every type alike.
+//! One resource: its instance of the type, its workers, and what the ABI layer adds to every type.
 //!
-//! The 300 ms rule (reference 01.3) is kept here: `Online` and `Offline` start a worker and answer 997; the worker
-//! reports the end. Rules of the workers:
+//! The 300 ms rule (reference 01.3) is enforced here: `Online` and `Offline` start a worker and return 997; the worker
+//! reports completion. Worker rules:
 //!
-//! 1. A worker first waits until the one before has ended, so two never work on one resource.
-//! 2. `Terminate` requests the stop of the current worker, terminates, and waits for it a bounded time.
-//! 3. A worker whose stop was requested reports nothing any more: the monitor has already drawn its conclusions.
+//! 1. A worker first waits for its predecessor, so two never work on one resource.
+//! 2. `Terminate` asks the current worker to stop, terminates the resource, and waits for the worker with a timeout.
+//! 3. A worker that was asked to stop reports nothing further: the monitor has moved on.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

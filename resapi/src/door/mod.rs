@@ -1,12 +1,12 @@
-//! The door between the C ABI and the trait: the only place with unsafe code, checks and caught panics.
+//! The layer between the C ABI and the trait: the only place with unsafe code, checks and caught panics.
 //!
-//! A monitor calls `Startup` (`startup`) and gets a static function table per resource type. Each function of
-//! that table (`entry_points`) checks its pointers, looks the instance up among the live ones (`live`), and calls
-//! a safe method of `instance`; a panic ends there. In the other direction, `monitor` and `host` wrap what the
-//! monitor gave us.
+//! A monitor calls `Startup` (`startup`) and gets a static function table per resource type. Each function of that
+//! table (`entry_points`) checks its pointers, looks the instance up among the live ones (`live`), and calls a safe
+//! method of `instance`; a panic is caught there. In the other direction, `monitor` and `host` wrap what the monitor
+//! gave us.
 //!
-//! One door per direction: no other file of this crate touches a raw pointer. Everything here is public only so
-//! far as the macros and the monitor need it.
+//! One boundary per direction: no other file of this crate touches a raw pointer. Items are public only where the
+//! macros or the monitor need them.
 
 mod begin_control;
 mod controls;

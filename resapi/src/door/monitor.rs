@@ -1,4 +1,4 @@
-//! What the monitor gave at startup: the status report, the log, and the call for a lost quorum.
+//! The callbacks that the monitor passes at startup: status, logging and quorum loss.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,7 +1,7 @@
 //! Unit tests for resource types, without a cluster and without loading anything.
 //!
-//! [`open`] makes a resource of a type as a monitor would, through the same function table that a library exports,
-//! with a cluster registry in memory. Then the resource goes through its life as the test says:
+//! [`open`] creates a resource of a type as a monitor would, through the same function table that a library exports,
+//! with a cluster registry in memory. The test then drives its lifecycle:
 //!
 //! ```
 //! # use resapi::{Context, Failure, Progress, ResourceType};

@@ -1,4 +1,4 @@
-//! What a monitor hears from its resources: status reports, log lines, a lost quorum.
+//! What a monitor gets from its resources: status reports, log lines, a lost quorum.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};

@@ -1,4 +1,4 @@
-//! `wolfden-test`: plays stories with the resource types of a library, in a cluster in virtual time.
+//! `wolfden-test`: runs stories with the resource types of a library, in a cluster in virtual time.
 #![forbid(unsafe_code)]
 
 use std::path::PathBuf;

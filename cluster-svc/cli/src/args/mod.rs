@@ -1,7 +1,8 @@
 //! The grammar of the `cluster` command: nouns, verbs and options, read by clap.
 //!
-//! `cluster <noun> <verb>`, with the objects and words of the FailoverClusters cmdlets (reference 10.2). What each command
-//! does stands in the files named after the nouns; the older syntax of cluster.exe is turned into this one by `legacy`.
+//! `cluster <noun> <verb>`, with the objects and words of the FailoverClusters cmdlets (reference 10.2). The commands
+//! are implemented in the files named after the nouns; the older syntax of cluster.exe is turned into this one by
+//! `legacy`.
 
 use std::path::PathBuf;
 

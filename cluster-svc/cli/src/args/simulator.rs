@@ -1,4 +1,4 @@
-//! `cluster scenario` and `cluster sim`: what needs no cluster, because it is simulated or starts a lab of its own.
+//! `cluster scenario` and `cluster sim`: commands that use the simulator or start their own lab.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! The file of a library, read without running anything of it.
+//! Reads a library file without executing it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! The lives of resources: every documented order of calls, and some moments that authors forget (reference 01.3, 01.4).
+//! Resource lifecycles: every documented call sequence, and some cases that authors overlook (reference 01.3, 01.4).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Control codes: buffers that are too short, private properties there and back, lists that are none (reference 01.8, 04, 05).
+//! Control codes: short buffers, private property round trips, malformed lists (reference 01.8, 04, 05).
 
 use resapi_sys_mock::codes::control::*;
 use resapi_sys_mock::codes::win32::{

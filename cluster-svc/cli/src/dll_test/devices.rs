@@ -1,5 +1,5 @@
-//! Quorum devices: what the cluster relies on when it arbitrates (reference 01.3, 07.4). Types without Arbitrate and Release pass
-//! with a word.
+//! Quorum devices: what the cluster relies on when it arbitrates (reference 01.3, 07.4). Types without Arbitrate and
+//! Release pass with a note.
 
 use std::time::Duration;
 

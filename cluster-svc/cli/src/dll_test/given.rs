@@ -1,4 +1,4 @@
-//! What the author of a library gives to its test: private properties, and commands for what its resources need.
+//! Test inputs from the library's author: private properties, and commands that provide what its resources need.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;

@@ -1,8 +1,8 @@
-//! `cluster dll test`: does a library of resource types keep the rules of the Resource API?
+//! `cluster dll test`: does a resource library follow the rules of the Resource API?
 //!
-//! Each case lives in a monitor of its own (`stand`), so that a library that crashes or hangs costs one case. What it does
-//! wrong beside what a case is about (slow calls, forbidden calls, complaints of the monitor) is collected over all cases and
-//! judged at the end, as cases of their own. Rules: reference 01.3 to 01.9, 04, 05.
+//! Each case runs in its own monitor (`stand`), so a crash or hang fails only that case. Incidental violations (slow
+//! calls, forbidden calls, monitor warnings) are collected across all cases and reported at the end as separate cases.
+//! Rules: reference 01.3 to 01.9, 04, 05.
 
 mod cases;
 mod controls;

@@ -1,4 +1,4 @@
-//! What a test of a library found, for people, as JSON and as JUnit XML.
+//! Library test results as text, JSON and JUnit XML.
 
 use std::io;
 

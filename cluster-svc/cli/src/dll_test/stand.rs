@@ -1,5 +1,5 @@
-//! A Cluster service for one monitor, in memory: starts it, lets it in, grants its lease, answers its registry calls, and
-//! writes down what it says. Every wait has an end.
+//! An in-memory Cluster service for one monitor: starts and admits it, grants its lease, serves its registry calls and
+//! records its messages. All waits are bounded.
 
 use std::collections::VecDeque;
 use std::io::Write;

@@ -1,5 +1,5 @@
-//! The command lines that scripts for cluster.exe are made of, in the order of a script that sets up, uses and deletes a group; what
-//! each becomes in the present syntax, and how near that is to the real tool.
+//! Typical cluster.exe command lines, ordered as in a script that sets up, uses and deletes a group, each with its
+//! translation and how closely that matches the real tool.
 
 /// How closely a command line behaves as it does with cluster.exe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

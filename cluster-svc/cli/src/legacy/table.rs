@@ -1,4 +1,4 @@
-//! Every option of cluster.exe (reference 10.1), and what it is in the present syntax.
+//! Every option of cluster.exe (reference 10.1), and its current equivalent.
 
 /// What becomes of an old option.
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -1,4 +1,4 @@
-//! What `cluster quorum explore` is read as, and what it prints.
+//! Parsing and output of `cluster quorum explore`.
 
 use clap::Parser;
 use clap::error::ErrorKind;

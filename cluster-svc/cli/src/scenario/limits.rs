@@ -1,4 +1,4 @@
-//! What a lab of real processes cannot play, found before anything is started.
+//! Detects up front what a lab of real processes cannot run.
 
 use cluster_engine::Millis;
 use cluster_sim::scenario::Failure;

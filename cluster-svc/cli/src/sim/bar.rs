@@ -1,4 +1,4 @@
-//! The progress bar of what the simulator does: on a terminal only, and only when it takes a while.
+//! The simulator's progress bar, shown only on a terminal and only for long runs.
 
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};

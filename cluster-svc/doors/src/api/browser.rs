@@ -1,15 +1,15 @@
-//! How the owner's browser gets in, without anybody typing a token.
+//! Authenticates the owner's browser without typing a token.
 //!
-//! 1. `cluster demo`, `cluster up` and `cluster dashboard` print a link with a code that is good once.
-//! 2. Who follows it gets a cookie, which no script can read, and is sent on to the page with a key behind the `#`. So nothing
-//!    of value stays in the address.
-//! 3. The page keeps the key where only pages of this very port can read it, and sends it with each change.
+//! 1. `cluster demo`, `cluster up` and `cluster dashboard` print a link with a one-time code.
+//! 2. Following it sets a cookie that scripts cannot read and redirects to the page with a key after the `#`, so no
+//!    secret stays in the URL.
+//! 3. The page keeps the key where only pages on the same port can read it, and sends it with each change.
 //!
-//! Why two things: a browser shows a cookie of 127.0.0.1 to every server there, whatever its port, and other users of this
-//! computer can run one. Whoever gets hold of the cookie that way can look at the cluster, and change nothing.
+//! Both are needed because a browser sends a cookie for 127.0.0.1 to servers on any port, including those of other
+//! local users. A cookie stolen that way gives only read access.
 //!
-//! The cookie is good as long as the token of the cluster is, so an open page goes on after a restart. The key is not: between
-//! two lives of the server somebody else may have had its port, and with it what the browser keeps for that port.
+//! The cookie is valid as long as the cluster token, so an open page survives a restart. The key is not: while the
+//! server was down, someone else may have had its port, and with it the browser's storage for that port.
 
 use std::collections::VecDeque;
 

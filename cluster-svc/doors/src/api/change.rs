@@ -1,4 +1,4 @@
-//! Carrying out a change: agree on it, wait when asked to, and say what came of it.
+//! Executes a change: commits it, waits if requested, and reports the result.
 
 use std::time::Duration;
 

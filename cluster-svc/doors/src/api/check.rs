@@ -1,7 +1,7 @@
-//! `/dll/check`: `cluster dll inspect` and `cluster dll test` for whoever has only the dashboard.
+//! `/dll/check`: `cluster dll inspect` and `cluster dll test` for dashboard users.
 //!
-//! Both load a library and run its code, which is no work for a Cluster service. A lab owns processes and runs them; a node by
-//! itself says which command does it.
+//! Both run a library's code, which a Cluster service should not do. A lab runs them as child processes; a standalone
+//! node responds with the command to use.
 
 use cluster_engine::{Refusal, code};
 use serde::{Deserialize, Serialize};

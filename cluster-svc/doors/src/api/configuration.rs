@@ -1,7 +1,7 @@
-//! `/configuration`: the whole configuration as a document, and making the cluster as one says.
+//! `/configuration`: exports and applies the whole configuration as a document.
 //!
-//! What a document means is known by `cluster-config`: it makes a plan of orders, tried on a copy of the state. Here the nodes
-//! agree on them, all at once or not at all.
+//! `cluster-config` turns a document into a plan of commands, tested on a copy of the state. This module commits them
+//! atomically.
 
 use axum::Json;
 use axum::extract::{Request, State};

@@ -1,16 +1,16 @@
-//! What a request goes by: the cluster as it is now, or as this node knows it.
+//! Read consistency: whether a request sees current or local state.
 //!
-//! A node may be behind the others without knowing it, so each request waits until this one knows everything that was done
-//! before, at whichever node (`cluster_engine`, `reads`). That takes one question to the leader.
+//! A node may lag without knowing it, so each request waits until this node has applied all earlier changes made at any
+//! node (`cluster_engine`, `reads`). That costs one round trip to the leader.
 //!
-//! | request | goes by |
+//! | request | sees |
 //! |---|---|
-//! | a read | what is true now; when nobody can prove it soon, what this node knows, marked as stale |
-//! | a read with `?consistent=true` | what is true now, or it is refused |
-//! | a read with `?consistent=false` | what this node knows, at once |
-//! | a change | what is true now, or it is refused: names mean what they mean now, and a node that is cut off says so before it has sent anything |
+//! | a read | current state; if that cannot be confirmed soon, local state marked as stale |
+//! | a read with `?consistent=true` | current state, or it is refused |
+//! | a read with `?consistent=false` | local state, at once |
+//! | a change | current state (to resolve names), or it is refused; an isolated node refuses before sending anything |
 //!
-//! The header [`STATE`] of each answer to a read says which it was.
+//! The [`STATE`] header of each read response says which applied.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

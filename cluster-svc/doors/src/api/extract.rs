@@ -1,4 +1,4 @@
-//! Path, query and body of a request, read strictly: what is not understood is refused, not ignored.
+//! Strict parsing of a request's path, query and body: unknown input is refused, not ignored.
 
 use axum::body::{Bytes, to_bytes};
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};

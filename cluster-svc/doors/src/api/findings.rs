@@ -1,4 +1,4 @@
-//! `/dll/findings`: what resource libraries were found to do wrong, on every node that answers.
+//! `/dll/findings`: rule violations by resource libraries, from every node that responds.
 
 use axum::Json;
 use axum::extract::State;

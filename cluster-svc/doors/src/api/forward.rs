@@ -1,4 +1,4 @@
-//! Passing a request on to another node, for the few things that only one node can do.
+//! Forwards a request to another node, for the few things that only one node can do.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

@@ -1,17 +1,17 @@
-//! Who may talk to a server of a cluster, and what they may do.
+//! Authentication and authorization for a cluster's servers.
 //!
-//! A node listens on loopback, where every program of every user of this computer can talk to it, and every page in their
-//! browsers. So being here proves nothing, and one of these has to be shown:
+//! A node listens on loopback, which every local user's programs and browser pages can reach. So being local proves
+//! nothing, and one of these credentials is required:
 //!
-//! | what | may | who has it |
+//! | credential | access | holder |
 //! |---|---|---|
-//! | the token of the cluster | do everything | programs of the owner, which find it by themselves |
-//! | a read-only token | read and watch | whom the owner has given one (`cluster token create`) |
-//! | the cookie of a page | read and watch; with the key of the page do everything | the owner's browser, see `browser` |
+//! | the cluster token | full | the owner's programs, which find it automatically |
+//! | a read-only token | read and watch | anyone the owner gives one to (`cluster token create`) |
+//! | a page cookie | read and watch; full with the page's key | the owner's browser, see `browser` |
 //!
-//! A browser sends cookies of its own accord, so what comes with one, or with nothing, is looked at twice: *Host* must name a
-//! loopback address, or else a page has made its own name point here; *Origin* and *Sec-Fetch-Site*, which a page cannot
-//! change, must be those of this very server.
+//! Browsers send cookies automatically, so requests with a cookie or no credential get two more checks: *Host* must
+//! name a loopback address, to prevent DNS rebinding; *Origin* and *Sec-Fetch-Site*, which a page cannot forge, must
+//! match this server.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

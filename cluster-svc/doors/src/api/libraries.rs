@@ -1,8 +1,8 @@
-//! Versions of resource libraries: `/dll/versions` tells which one each resource is open in, on every node that answers, and
-//! `/resource-types/{type}/reload` has a library that was built anew loaded wherever nothing of it runs.
+//! Resource library versions: `/dll/versions` reports which one each resource uses on every node that responds, and
+//! `/resource-types/{type}/reload` loads a rebuilt library wherever it is idle.
 //!
-//! What runs moves into the new version at its next Online. To see to that, node by node, is up to the client: it decides when what
-//! may be interrupted (`cluster restype reload`).
+//! Running resources switch versions at their next Online. The client drives that node by node, deciding what to
+//! interrupt and when (`cluster restype reload`).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -42,7 +42,7 @@ pub struct LibraryView {
     pub resource: String,
     /// Its type.
     pub resource_type: String,
-    /// The resource runs on this node. Otherwise the library is loaded but idle.
+    /// The resource runs on that node; else the library is loaded but idle.
     pub in_use: bool,
     /// When this version's file was written.
     pub written: String,

@@ -1,21 +1,22 @@
 //! The REST API of a node, and the dashboard page.
 //!
-//! Everything that the outside sees as JSON is defined here. A request goes through four steps: the *guard* lets only who has
-//! the token of the cluster in, or the cookie of its page; *current* sees to it that the node knows what was done before;
-//! *extract* reads path, query and body and refuses what cannot be meant; the handler turns names into ids and asks the
-//! [`backend::Backend`] of the node; a *view* or a *refusal* goes back. All this happens on a thread of its own, and an answer that
-//! is made from the whole cluster on yet another one: heartbeats hang on the node's.
+//! All external JSON is defined here. A request goes through four steps: *guard* requires the cluster token or a page
+//! cookie; *current* ensures that the node has caught up; *extract* parses and validates path, query and body; the
+//! handler resolves names to ids and calls the node's [`backend::Backend`]. The response is a *view* or a *refusal*.
+//! All this runs on its own thread, and whole-cluster responses on yet another, because heartbeats depend on the node's
+//! thread.
 //!
 //! | file | what |
 //! |---|---|
-//! | `row`, `routes` | a row for each route: what it takes and answers, and who handles it |
+//! | `row`, `routes` | a row for each route: its request, response and handler |
 //! | `objects` | what every object has: name, properties, control codes |
-//! | `cluster`, `nodes`, `groups`, `resources`, `types`, `quorum`, `steps`, `registry`, `configuration`, `history`, `stream`, `secret`, `findings`, `libraries`, `metrics` | the nouns |
-//! | `openapi` | the description that is made from the rows |
+//! | `cluster`, `nodes`, `groups`, `resources`, `types`, `quorum`, `steps`, `registry` | the nouns |
+//! | `configuration`, `history`, `stream`, `secret`, `findings`, `libraries`, `metrics` | more nouns |
+//! | `openapi` | the description generated from the rows |
 //! | `browser` | links to the page, and what they leave in a browser |
 //! | `page` | everything else: the dashboard |
 //!
-//! Deliberately absent: any rule of clustering. Whether a change is allowed is decided in the engine; the API only checks
+//! Deliberately absent: any clustering logic. Whether a change is allowed is decided in the engine; the API only checks
 //! what can be checked without knowing the state.
 
 mod browser;

@@ -1,4 +1,4 @@
-//! `/openapi.json`: the API as OpenAPI 3.1, made from the rows (`routes`) and the types that they name.
+//! `/openapi.json`: the API as OpenAPI 3.1, built from the rows (`routes`) and the types they name.
 
 use std::collections::BTreeMap;
 

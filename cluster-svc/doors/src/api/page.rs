@@ -1,4 +1,4 @@
-//! The dashboard page, embedded in the binary: compressed, as browsers take it.
+//! The dashboard page, embedded in the binary in compressed form.
 
 use std::borrow::Cow;
 use std::io::Read;

@@ -1,8 +1,8 @@
-//! `/quorum`: who votes, and SetClusterQuorumResource; `/simulations/state`: what the nodes agree on, for the simulator.
+//! `/quorum`: who votes, and SetClusterQuorumResource; `/simulations/state`: the replicated state, for the simulator.
 //!
-//! A resource can be the quorum resource when its library says so: its characteristics have CLUS_CHAR_QUORUM, and its class
-//! tells a disk from a share. Only a Resource Monitor knows both, so the library is asked here, on the node that owns the
-//! resource. Everything else is for the state to refuse.
+//! A resource can be the quorum resource when its library says so: its characteristics have CLUS_CHAR_QUORUM, and its
+//! class tells a disk from a share. Only a Resource Monitor knows both, so the library is asked here, on the node that
+//! owns the resource. The state machine checks the rest.
 
 use axum::Json;
 use axum::extract::State;

@@ -1,5 +1,5 @@
-//! What is not done, as HTTP answers: the status, the Win32 code, its name, a sentence, the facts, and whether something may
-//! have changed all the same.
+//! Errors as HTTP responses: the status, the Win32 code and its name, a message, the facts, and whether anything may
+//! have changed.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! `/registry`: the cluster registry.
 //!
-//! A key is named in the query, `?key=Groups%5C<id>`, where nobody shortens an address: clients, libraries and proxies make
-//! `/a/b` of `/a/x/../b`, encoded or not, and a key may be called `..`. The rest of the address may name a key as well, each
-//! segment one name, percent-encoded; then it has no such names in it, and nothing is deleted by it that is not named in one
+//! Keys are named in the query, `?key=Groups%5C<id>`, which is never normalized: clients, libraries and proxies turn
+//! the path `/a/x/../b` into `/a/b`, encoded or not, and a key may be called `..`. The URL path may also name a key,
+//! one percent-encoded name per segment. It cannot contain such names, and a delete must name the key in a single
 //! segment (`Groups%5C<id>`).
 
 use axum::extract::{Request, State};

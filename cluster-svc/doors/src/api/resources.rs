@@ -1,4 +1,4 @@
-//! `/resources`: create, operate, delete; what a resource depends on and where it may be; its registry checkpoints.
+//! `/resources`: create, operate, delete; dependencies, possible owners and registry checkpoints.
 
 use axum::extract::State;
 use cluster_api::codes::control::{

@@ -1,8 +1,7 @@
-//! REST as rows: one row is a route, its entry in `openapi.json`, and who handles it.
+//! REST as rows: one row is a route, its entry in `openapi.json`, and its handler.
 //!
-//! Most routes translate and do nothing else. [`see`] and its kin take a function from what the node knows to a view, [`change`]
-//! takes one from a body to what the nodes are to agree on; path, query, body, waiting and refusals are read and written here,
-//! the same for all.
+//! Most routes only translate. [`see`] and its variants take a function from node state to a view; [`change`] takes one
+//! from a body to a command to commit. Path, query, body, waiting and refusals are handled here for all routes.
 
 use std::any::TypeId;
 use std::borrow::Cow;

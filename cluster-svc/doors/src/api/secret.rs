@@ -1,7 +1,7 @@
-//! `/cluster/secret`: the cluster gets another secret while everything runs (`cluster_node::secrets` has the steps, and says why they
-//! can be broken off anywhere).
+//! `/cluster/secret`: rotates the secret of a running cluster (`cluster_node::secrets` lists the steps and why they can
+//! be interrupted safely).
 //!
-//! `POST` is for people, `PUT` for the nodes: so they give each other the next secret.
+//! `POST` is for users; nodes use `PUT` to distribute the next secret.
 
 use std::time::Duration;
 

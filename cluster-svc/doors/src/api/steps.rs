@@ -1,8 +1,8 @@
-//! `/quorum/steps`: the steps of arbitrations for the quorum device, of all nodes together.
+//! `/quorum/steps`: quorum device arbitration steps, merged from all nodes.
 //!
-//! An arbitration is fought between nodes, and each of them tells only its own steps. So the node that is asked asks the
-//! others, and puts the steps in the order of their times. A node that is frozen, dead or unknown is named instead: what is
-//! missing is said. This is done over the REST API, so it works across a partition of the cluster's own network.
+//! Each node reports only its own steps, so the responding node queries the others and sorts the steps by time. Frozen,
+//! dead or unknown nodes are listed as missing. This uses the REST API, so it works across a partition of the cluster
+//! network.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! `/stream`: server-sent events for pages that live.
+//! `/stream`: server-sent events for live pages.
 //!
-//! A client hears a `snapshot` at once and after every change, and each notice as a `notice`. Notices of the replicated log
-//! carry their place as id; a client that comes again with `Last-Event-ID`, also at another node, hears what it missed.
-//! A slow client misses nothing but intermediate snapshots: notices are read from the history, not from a queue. A snapshot is
-//! made once for everybody who listens.
+//! A client receives a `snapshot` on connecting and after every change, and each notice as a `notice`. Replicated
+//! notices use their log position as id, so a client that reconnects to any node with `Last-Event-ID` gets what it
+//! missed. A slow client skips only intermediate snapshots: notices are read from the history, not a queue. Each
+//! snapshot is built once for all clients.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! The methods of the interface. The types of each line are its description: parameters in, results out.
+//! The methods of the interface. Each signature defines the wire format: parameters in, results out.
 
 mod controls;
 mod groups;

@@ -1,9 +1,9 @@
 //! The protocol of the real clusapi.dll (MS-CMRP over DCE/RPC): programs that never heard of Wolfden administer the cluster.
 //!
-//! A way in like the others: each method is translated into a question of `cluster_api::rpc` and asked as libclusapi asks it, at
-//! whichever node can answer. docs/foreign-clients.md says what to type.
+//! Each method is translated into a `cluster_api::rpc` request and sent, as libclusapi would, to any node that can
+//! respond. See docs/foreign-clients.md for usage.
 //!
-//! Who calls shows who he is by NTLM, and every call is sealed. Only where the user says so, on loopback, nobody is asked.
+//! Callers authenticate with NTLM and every call is sealed. The user can disable authentication on loopback only.
 
 mod methods;
 mod wire;

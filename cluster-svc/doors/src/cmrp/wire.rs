@@ -1,4 +1,4 @@
-//! Structures of the cluster's interface (MS-CMRP) that have a shape of their own on the wire.
+//! MS-CMRP structures with their own wire encoding.
 
 use cluster_api::rpc::{Event, Kind, Object};
 use msrpc::ndr::{Buffer, Bytes, Garbage, Get, Put, Reader, Writer};

@@ -1,8 +1,8 @@
 //! What the API needs of a node, and nothing more.
 //!
-//! The handlers speak to a [`Backend`] instead of the driver, so that tests can put a hand-made cluster behind the very same
-//! routes. `node_backend` is the door of a real node. Two things wait for other nodes: [`Backend::catch_up`], until this one knows
-//! what they have done, and [`Backend::submit`], until all have agreed.
+//! Handlers use a [`Backend`] rather than the driver, so tests can put a fixture behind the same routes. `node_backend`
+//! implements it for a real node. Two calls wait for other nodes: [`Backend::catch_up`], until this node is up to date,
+//! and [`Backend::submit`], until the change is committed.
 
 use std::collections::BTreeMap;
 use std::future::Future;

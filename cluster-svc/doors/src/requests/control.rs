@@ -1,9 +1,9 @@
-//! Control codes (reference 05.3). Who answers which is said by `cluster_api::codes::routing`, for every way in:
+//! Control codes (reference 05.3). `cluster_api::codes::routing` routes them for all interfaces:
 //!
-//! 1. Most codes of a resource or a resource type go to its library, on the node that owns the resource. What the library and
-//!    the monitor do not process (result 1) the Cluster service processes itself.
+//! 1. Most codes of a resource or a resource type go to its library, on the node that owns the resource. What the
+//!    library and the monitor do not process (result 1) the Cluster service processes itself.
 //! 2. Codes of all other objects, and the few of a resource that no library can know, are the service's alone.
-//! 3. Internal codes are sent by the service alone: a program that sends one hears 1 (ERROR_INVALID_FUNCTION).
+//! 3. Internal codes are sent by the service alone: a program that sends one gets 1 (ERROR_INVALID_FUNCTION).
 //!
 //! A registry checkpoint is added on the node that owns the resource, because it keeps a key of that node's own registry. Crypto
 //! checkpoints keep keys of a cryptographic service that exists on Windows only: adding one is refused with 120, and there are

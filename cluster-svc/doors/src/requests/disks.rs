@@ -1,7 +1,7 @@
 //! Disks that no resource uses, for programs that look for one (reference 05, STORAGE_GET_AVAILABLE_DISKS).
 //!
-//! A library of storage may answer by itself, because it knows its devices. For one that does not, the answer is what a Physical
-//! Disk of this cluster could be.
+//! A storage library may respond itself, since it knows its devices. Otherwise the response lists this cluster's
+//! candidates for a Physical Disk.
 
 use cluster_api::codes::control::{
     CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS,

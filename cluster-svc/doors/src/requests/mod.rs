@@ -1,12 +1,12 @@
-//! What can be asked of a node and ordered, answered once for every way in: REST, libclusapi, and whatever comes next.
+//! Query and command handling shared by all interfaces, such as REST and libclusapi.
 //!
-//! A way in translates to these words and back. It neither checks nor completes anything by itself, so the same question has the
-//! same answer everywhere.
+//! An interface only translates requests and responses. It does no validation or defaulting, so a request gets the same
+//! response everywhere.
 //!
 //! | file | what it answers |
 //! |---|---|
-//! | `door` | what is needed of a node; `node_backend` is that of a real one |
-//! | `objects` | finding, looking at and listing objects |
+//! | `backend` | what is needed of a node; `node_backend` implements it for a real one |
+//! | `objects` | finding, reading and listing objects |
 //! | `orders` | changes |
 //! | `registry` | the cluster registry |
 //! | `control` | control codes: the library's, the monitor's, and those that the service answers itself |

@@ -1,7 +1,7 @@
-//! News for notification ports (reference 08.3).
+//! Notification port events (reference 08.3).
 //!
-//! While somebody listens, one task of the node translates each [`Update`] of the engine into the events of ports, and numbers it.
-//! Programs ask for what came after the number that they heard last; one that comes back too late hears that something was lost.
+//! While there are listeners, one task translates each engine [`Update`] into port events and numbers it. Clients
+//! request everything after the last number they saw; one that falls too far behind is told that events were lost.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

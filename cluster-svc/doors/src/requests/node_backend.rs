@@ -1,4 +1,4 @@
-//! The door of a real node: the driver's handle.
+//! A real node's backend: the driver's handle.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Orders of programs, as the commands that the nodes agree on.
+//! Translates client requests into replicated commands.
 
 use cluster_api::rpc::{Kind, Order, Told};
 use cluster_engine::quorum::Witness;

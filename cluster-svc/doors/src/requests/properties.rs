@@ -1,8 +1,8 @@
-//! Properties: common ones of every object, and private ones of all that have no resource library (reference 04.1).
+//! Properties: common ones of every object, and private ones of those without a resource library (reference 04.1).
 //!
-//! Common properties are those of the engine's table, stored as values of the object's own key, or known to the service alone.
-//! Private ones are the values of its `Parameters` key, without any table. For programs both go out as property lists, and come
-//! in as such.
+//! Common properties are those of the engine's table, stored as values of the object's own key, or known to the service
+//! alone. Private ones are the values of its `Parameters` key, without any table. Clients read and write both as
+//! property lists.
 
 use clusreg::{Value, ValueType};
 use cluster_api::rpc::Kind;

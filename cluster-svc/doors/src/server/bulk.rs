@@ -1,8 +1,8 @@
-//! Big answers: made beside everything else, few at a time, and held within a budget.
+//! Large responses: built in the background, a few at a time, within a budget.
 //!
-//! An answer made from the whole cluster or its whole registry can have many megabytes, and a client may take it slowly or
-//! not at all. So its bytes exist once, however many clients take them ([`Shelf`]), and all that wait for somebody have a
-//! limit: who asks for more waits a while and is then refused. Small answers know nothing of all this.
+//! A response covering the whole cluster or registry can be many megabytes, and a client may read it slowly or never.
+//! So clients share one copy ([`Shelf`]), and the total buffered is limited: further requests wait a while and are then
+//! refused. Small responses bypass all this.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};

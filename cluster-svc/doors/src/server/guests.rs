@@ -1,4 +1,4 @@
-//! The clients that are connected: how many there are, who is at work, and who has been idle for longest.
+//! Connected clients: how many there are, which are active, and which has been idle longest.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

@@ -1,12 +1,12 @@
-//! The HTTP server of a node and of a lab: who is let in, and what becomes of those who only stand there.
+//! The HTTP server of a node or lab: connection limits and idle clients.
 //!
-//! Descriptors and memory belong to the cluster first: its store, its monitors and the other nodes need them to go on. So
-//! a crowd of clients gets a part of them and no more:
+//! The cluster's store, monitors and peer connections need descriptors and memory first, so clients get only a limited
+//! share:
 //!
-//! - So many connections are open at a time, and never the last descriptors ([`open_files`]). The next one takes the place
-//!   of the one that has been idle for longest; when all are at work it hears 503 in words.
-//! - Who sends no whole request for a while, or takes nothing of its answer, is hung up on.
-//! - Big answers are made few at a time, shared, and within a budget ([`bulk`]).
+//! - Connections are capped and never use the last descriptors ([`open_files`]). A new one evicts the longest idle; if
+//!   all are active it gets 503 with an explanation.
+//! - A client that stalls in sending a request or reading its response is disconnected.
+//! - Large responses are built a few at a time, shared, and kept within a budget ([`bulk`]).
 
 pub mod bulk;
 mod guests;

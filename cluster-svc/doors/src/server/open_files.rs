@@ -1,4 +1,4 @@
-//! Open files: how many this process may have, and which of them clients never get.
+//! The process's open file limit, and the reserve that clients cannot use.
 
 use std::os::fd::{AsFd, AsRawFd};
 

@@ -1,5 +1,5 @@
-//! A connection whose other end may be slow but not asleep: whoever takes nothing of what is sent for a while is hung up on,
-//! so that what waits for him is let go.
+//! A connection with a write timeout: a client may be slow, but one that reads nothing for a while is disconnected to
+//! free its buffers.
 
 use std::future::Future;
 use std::io::{self, IoSlice};

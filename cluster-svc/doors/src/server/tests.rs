@@ -1,4 +1,4 @@
-//! A crowd at a server of a small process: real sockets, a limit of a few connections.
+//! Many clients against a small server: real sockets, a low connection limit.
 
 use axum::routing::get;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -1,4 +1,4 @@
-//! Where a service listens: at the port that it had last, if it can, and with several addresses at the same port of each.
+//! Listen addresses: the service reuses its last port if possible, and uses the same port on every address.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};

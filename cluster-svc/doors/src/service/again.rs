@@ -1,9 +1,8 @@
-//! Starting over: a node whose past was forced out (event 5396), or whose store has forgotten promises, becomes a member again
-//! without anybody's help.
+//! Automatic rejoin of a node superseded by forced quorum (event 5396), or whose store has lost acknowledged writes.
 //!
-//! The process replaces itself by a new one of the same program, with `--rejoin`: it keeps its number, its parent and its
-//! outputs, so whoever watches it sees one service that goes on, and nothing of the former life is left in it. The new one
-//! asks the nodes of the new line of descent until one of them takes it in, and only then gives its old store up.
+//! The process re-executes itself with `--rejoin`. It keeps its PID, parent and output streams, so a supervisor sees
+//! one continuous service, but nothing of the previous incarnation remains. It asks the nodes of the new lineage until
+//! one admits it, and only then gives up its old store.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;

@@ -1,4 +1,4 @@
-//! When a service is to end: signals, and the end of the process that started it.
+//! Shutdown triggers: signals, and the exit of the parent process.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Who this node is: a new cluster's first, a newcomer, one that goes on with what is in its folder, or one that has to join
-//! again because that folder is not what it was.
+//! How this node starts: it forms a cluster, joins one, resumes from its folder, or rejoins because that folder has
+//! changed.
 
 use std::path::Path;
 

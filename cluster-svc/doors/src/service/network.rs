@@ -1,5 +1,5 @@
-//! What a node has that lives on a network: a REST API for others over TLS, beside the one for programs of its own machine, and
-//! words for whoever sets it up.
+//! Extras for a networked node: a remote REST API over TLS, alongside the local one, and setup messages for the
+//! administrator.
 
 use std::fmt::Write as _;
 use std::net::{Ipv4Addr, SocketAddr};

@@ -1,8 +1,8 @@
 //! Why a service does not run, and what to do about it.
 //!
-//! Errors of the store and of the identity say what was found, and where. What helps depends on who reads it: somebody who
-//! starts services by hand is told the option, and a lab, which knows the other nodes, is told by the exit code that it
-//! can fill the node anew.
+//! Store and identity errors say what was found and where. The remedy depends on the reader: a user starting services
+//! by hand is told which option to use; a lab, which knows the other nodes, learns from the exit code that it can
+//! rebuild the node.
 
 use std::path::Path;
 use std::process::ExitCode;

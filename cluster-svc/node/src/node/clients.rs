@@ -1,4 +1,4 @@
-//! The clients of this node: who waits for which answer of the engine.
+//! This node's clients and the engine responses they are waiting for.
 
 use std::sync::Arc;
 

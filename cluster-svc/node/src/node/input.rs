@@ -1,4 +1,4 @@
-//! What the node's task is told, by clients, other nodes and its own helpers.
+//! Inputs to the node's task from clients, other nodes and its own helpers.
 
 use clusreg::VecMap;
 use cluster_engine::Engine;

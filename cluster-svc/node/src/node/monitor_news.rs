@@ -1,4 +1,4 @@
-//! What monitors say, and what becomes of it.
+//! Handles messages from monitors.
 
 use std::sync::Arc;
 

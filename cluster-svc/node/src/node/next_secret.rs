@@ -1,4 +1,4 @@
-//! The cluster gets another secret ([`crate::secrets`]): what this node does for it.
+//! This node's part in rotating the cluster secret ([`crate::secrets`]).
 
 use cluster_engine::{Refusal, code};
 use tokio::sync::oneshot;

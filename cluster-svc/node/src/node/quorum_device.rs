@@ -1,5 +1,5 @@
-//! What belongs to the quorum device: news of the witness's store, what the resource library says while it arbitrates, and
-//! the end of a node that was forced out.
+//! Quorum device events: witness store updates, the resource library's reports during arbitration, and shutdown of a
+//! node that was forced out.
 
 use cluster_engine::call::{EntryPoint, Status};
 use cluster_engine::state::NodeState;

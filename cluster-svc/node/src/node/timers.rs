@@ -1,4 +1,4 @@
-//! How the end of a service goes: first the engine gives everything up, then the monitors end, each within its time.
+//! Service shutdown: the engine releases everything, then the monitors exit. Each phase has a timeout.
 
 use std::time::Duration;
 

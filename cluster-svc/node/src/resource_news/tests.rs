@@ -1,4 +1,4 @@
-//! What libraries hear, change by change, in a cluster of three nodes without any process.
+//! The codes libraries receive for each change, in an in-memory three-node cluster.
 
 use cluster_engine::state::{Command, Object};
 

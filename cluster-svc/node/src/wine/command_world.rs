@@ -1,7 +1,7 @@
-//! A Windows world without a node, for a command that tries a DLL: `cluster dll inspect` and `cluster dll test`.
+//! A standalone Wine environment for commands that load a DLL: `cluster dll inspect` and `cluster dll test`.
 //!
-//! Its prefix is a copy of the user's template like that of a node. It lies beside the template, so that the files of Wine are
-//! hard links, and goes at the end; what a command that was killed has left behind is removed by the next one.
+//! Like a node's, its prefix is a copy of the user's template. It is created next to the template, so Wine's files can
+//! be hard links, and removed on exit. If a command is killed, the next one cleans up.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{BufRead, BufReader};

@@ -1,10 +1,10 @@
-//! Looking at a Windows DLL before anything is started for it.
+//! Checks a Windows DLL before anything is started for it.
 //!
-//! What Wine says about a file that it cannot load is one number, and a function that Wine's own DLLs lack ends the monitor only when
-//! it is called. Here the files are read first, so that the refusal names what is wrong: another processor, a damaged file,
-//! no exports of a resource DLL, a DLL that it needs and that is nowhere, a function that nobody exports.
+//! Wine reports a load failure as a bare number, and a function missing from its DLLs kills the monitor only when
+//! called. Reading the files first lets the refusal name the problem: wrong architecture, a corrupt file, no resource
+//! DLL exports, a missing dependency or an unresolved import.
 //!
-//! What cannot be seen: functions that Wine exports and has not written yet, and functions that the DLL looks up by itself.
+//! Not detected: functions that Wine exports as stubs, and functions that the DLL looks up at run time.
 
 mod file;
 

@@ -1,8 +1,8 @@
 //! The programs between the service and Wine: `wine world`, `wine monitor` and `wine run`.
 //!
-//! All prepare something that may take long, which the service itself must not wait for, and then become Wine by exec: so
-//! the process that the service has started, with the lock that it inherited, is the Windows program. `world` makes the
-//! prefix and holds the Windows world of the node up; `monitor` waits until that world is ready and is a Resource Monitor.
+//! Each does slow setup that the service must not wait for, then execs Wine, so the process that the service started,
+//! with its inherited lock, becomes the Windows program. `world` creates the prefix and keeps the node's Wine
+//! environment running; `monitor` waits for it and becomes a Resource Monitor.
 
 use std::ffi::OsString;
 use std::io;

@@ -5,15 +5,15 @@
 //! the node. Which of them a resource lives in follows from the `DllName` of its type (`choice`), so that a group can mix
 //! both kinds.
 //!
-//! 1. A type whose `DllName` is a Windows DLL is looked at first (`image`): a DLL for another processor, a broken file, a
-//!    missing import is refused when the resource is opened, in words, and no process is started for it. So is a machine
-//!    without Wine (`installation`).
+//! 1. A type whose `DllName` is a Windows DLL is checked first (`image`): a DLL for another processor, a broken file, a
+//!    missing import is refused when the resource is opened, with a reason, and no process is started for it. So is a
+//!    machine without Wine (`installation`).
 //! 2. The service starts its own executable with [`launch::WORD`]. That process makes the prefix when there is none
-//!    (`prefix`), wakes the Windows world of the node when it sleeps (`launch`), and *becomes* Wine by exec. So the
-//!    monitor is a child of the service with one process number from its first moment, and killing, watching and the lock
-//!    that it inherits are those of any monitor.
-//! 3. Wine's own processes (wineserver, services.exe) live under a lock of their own, `monitor-wine.lock`, which the next
-//!    life of the service waits for like for those of monitors.
+//!    (`prefix`), starts the node's Wine environment if needed (`launch`), and *becomes* Wine by exec. So the monitor
+//!    is a child of the service with the same PID throughout, and killing, watching and the lock that it inherits are
+//!    those of any monitor.
+//! 3. Wine's own processes (wineserver, services.exe) live under a lock of their own, `monitor-wine.lock`, which the
+//!    next incarnation waits for as it does for monitor locks.
 //!
 //! Facts about Wine that this rests on are in docs/wine.md.
 

@@ -1,9 +1,9 @@
-//! The private Windows of a node: its registry, its drive C:.
+//! A node's Wine prefix: its own registry and drive C:.
 //!
 //! Wine takes some seconds and hundreds of megabytes to make one. So the first node of this user that needs one makes a
-//! template in the user's cache directory, once per version of Wine, and each node gets a copy of it: the registry as files of
-//! its own, the DLLs of Wine as hard links, where the file system allows that. A prefix is complete or not there, because it
-//! is renamed into its place; it belongs to its node for good and is never replaced (a program may have been installed in it).
+//! template in the user's cache directory, once per version of Wine, and each node gets a copy of it: the registry as
+//! separate files, Wine's DLLs as hard links, where the file system allows that. A prefix is renamed into place
+//! atomically; it belongs to its node permanently and is never replaced (a program may have been installed in it).
 
 use std::fs::{self, File, OpenOptions};
 use std::io;

@@ -1,12 +1,12 @@
-//! The Windows world of a node, as the service sees it: one process that makes the prefix and then holds it awake.
+//! A node's Wine environment (its *world*): one process that creates the prefix and keeps it running.
 //!
-//! Wine runs programs of its own beside each prefix (wineserver, services.exe). They inherit what the first program of the
-//! prefix had open, so that first program must not be a monitor: what holds the lock of a monitor is killed with it. It is
-//! the holder that [`launch`](super::launch) describes, under a lock of its own. It ends when its standard input does, which
-//! the service keeps open: so the world ends with the service, however that ends, when the last monitor is gone.
+//! Wine runs background programs for each prefix (wineserver, services.exe). They inherit the first program's open
+//! files, so that must not be a monitor: anything holding a monitor's lock is killed with it. Instead it is the holder
+//! described in [`launch`](super::launch), with its own lock. It exits on EOF on standard input, which the service
+//! keeps open, so however the service exits, the world follows once the last monitor is gone.
 //!
-//! A world that ends by itself (somebody killed the wineserver) takes its monitors with it; what is left of it is killed, and
-//! the next monitor that is wanted starts another one.
+//! If a world dies (say the wineserver is killed), so do its monitors. Leftover processes are killed, and the next
+//! monitor starts a new world.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

@@ -1,4 +1,4 @@
-//! The quorum device as the witness uses it: who owns it, and which stores of which voter lie on it (docs/witness.md).
+//! The quorum device as the witness uses it: who owns it, and which voters' stores it holds (docs/witness.md).
 //!
 //! | name in the folder | what it is |
 //! |---|---|
@@ -6,9 +6,9 @@
 //! | `voter-<id>/e<epoch>` | the store that this voter had in this epoch, complete |
 //! | `voter-<id>/e<epoch>.tmp` | a copy that is being made, or never got finished |
 //!
-//! An epoch is claimed by publishing a file name that must not exist yet, like a version of a reservation. A process that
-//! was stopped on its way and wakes up much later finds its number taken, or far behind; it can never put the ownership
-//! back. With one file that is replaced it could, and then a store that is not the newest would pass for it.
+//! An epoch is claimed by publishing a file name that must not exist yet, like a version of a reservation. A process
+//! that is suspended midway and resumes much later finds its number taken or obsolete, so it can never roll ownership
+//! back. With a single replaced file it could, and a stale store would pass for the newest.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,4 +1,4 @@
-//! The device step by step: torn copies, crashes between the steps of a take, sleepers, and what is removed when.
+//! The device step by step: torn copies, crashes during acquisition, suspended processes, and cleanup.
 
 use cluster_engine::replica::{EntryBody, HardState, LogEntry, SnapshotImage, Voters, Write};
 

@@ -1,7 +1,7 @@
-//! Where the witness's store lies: on the device of the quorum resource, in the folder that `Quorum\Path` names.
+//! The witness store's location: on the device of the quorum resource, in the folder that `Quorum\Path` names.
 //!
-//! What the cluster registry says is read in the node's task, without touching a device; the folder itself is looked for
-//! later, by the thread that may wait for one.
+//! The node's task reads the cluster registry without touching a device; the folder is resolved later, on the thread
+//! that may block.
 
 use std::path::{Component, Path, PathBuf};
 

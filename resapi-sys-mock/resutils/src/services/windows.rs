@@ -1,6 +1,6 @@
-//! The service control manager, for the functions of the parent.
+//! Service control manager access for the parent module.
 //!
-//! That of Wine goes on to call a service running whose process was ended, so the process is looked at as well.
+//! Wine still reports a service as running after its process is killed, so the process is checked too.
 
 use core::ffi::c_void;
 use std::ptr;

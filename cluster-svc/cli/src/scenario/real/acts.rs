@@ -1,4 +1,4 @@
-//! What a script asks for and does, in the requests of the API and of the lab.
+//! Translates a script's commands and faults into API and lab requests.
 
 use clusreg::ValueType;
 use cluster_engine::state::property::{self, Kind};

@@ -1,8 +1,8 @@
-//! Hears what the nodes tell, and keeps it in the diary of the story.
+//! Records the nodes' notices in the scenario's log.
 //!
-//! Each node has a listener of its own on its stream of events. When the stream ends, because the node was killed or
-//! frozen, the listener comes again; what was told meanwhile stands in the node's history. A notice of the replicated log
-//! has a place and is kept once; a local one is known by its node, its time and its text.
+//! One listener per node follows its event stream. If the stream ends because the node was killed or frozen, it
+//! reconnects and catches up from the node's history. Replicated notices are deduplicated by log position, local ones
+//! by node, time and text.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

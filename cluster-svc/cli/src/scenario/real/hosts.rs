@@ -1,8 +1,8 @@
-//! The promise `one_host`, with real processes: no resource is online on two nodes.
+//! The `one_host` invariant with real processes: no resource is online on two nodes.
 //!
-//! A stand-in holds a lock while it is online, which ends with its process; whoever looks at two locks at a time sees
-//! what no node can see. A frozen node does nothing, although its processes hold their locks until the lab takes them
-//! away, as a dead machine's would be; so it does not count.
+//! A stand-in holds a lock while online, released when its process exits, so checking the locks together reveals what
+//! no single node can see. Frozen nodes do not count: they do nothing, although their processes hold locks until the
+//! lab removes them.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! What is true among real processes, and waiting for it.
+//! Checks and waits for conditions in a real lab.
 
 use std::time::{Duration, Instant};
 

@@ -1,19 +1,19 @@
-//! The stage that is a lab of real processes.
+//! A stage backed by a lab of real processes.
 //!
-//! The lab is started as `cluster up` starts one, in a directory of its own that is gone at the end. What the script does
-//! goes through the lab's address, as a user's commands would: kill is SIGKILL, freeze is SIGSTOP, wires and storage paths
-//! are cut by the lab. Resources are played by the library `stand-in`, which takes, fails and hangs as it is told. Time is
-//! real: waits take as long as they say, and what is expected may come a moment later, because news take a while.
+//! The lab starts as with `cluster up`, in a temporary directory. The script acts through the lab's address, as a user
+//! would: kill is SIGKILL, freeze is SIGSTOP, and the lab cuts links and storage paths. Resources use the `stand-in`
+//! library, which delays, fails and hangs on demand. Time is real: waits take their full duration, and expectations may
+//! be met slightly late because updates take time to propagate.
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `mod` | the [`Stage`]: each step, and the end of everything |
+//! | `mod` | the [`Stage`]: each step, and teardown |
 //! | `lines` | requests to the lab and to its nodes |
-//! | `sight` | what the nodes answer at one moment, and when they are at rest |
-//! | `looks` | what is true |
+//! | `sight` | a snapshot of the nodes, and whether they have settled |
+//! | `looks` | conditions |
 //! | `prepare` | groups, resources, devices |
-//! | `acts` | orders and faults |
-//! | `ear` | hears what the nodes tell |
+//! | `acts` | commands and faults |
+//! | `ear` | records the nodes' notices |
 //! | `hosts` | no resource on two nodes |
 
 mod acts;

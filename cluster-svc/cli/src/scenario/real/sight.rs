@@ -1,4 +1,4 @@
-//! What the nodes answer at one moment, as the part of the cluster that has quorum believes, and when all is at rest.
+//! A snapshot of the nodes as seen by the partition with quorum, and whether the cluster has settled.
 
 use std::time::Duration;
 

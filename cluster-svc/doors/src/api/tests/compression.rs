@@ -1,4 +1,4 @@
-//! Long answers are compressed for clients that take it; streams and short answers are not.
+//! Long responses are compressed if the client accepts it; streams and short ones are not.
 
 use std::io::Read;
 

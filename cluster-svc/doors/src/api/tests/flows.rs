@@ -1,4 +1,4 @@
-//! Changes that work: what they answer, what they wait for, and what is true afterwards.
+//! Successful changes: their responses, what they wait for, and their effects.
 
 use std::time::Duration;
 

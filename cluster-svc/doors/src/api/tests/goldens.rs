@@ -1,4 +1,4 @@
-//! The shapes of the answers, word for word, for a hand-made cluster.
+//! Golden tests of the responses for a fixture cluster.
 
 use cluster_engine::state::Command;
 use expect_test::{Expect, expect};

@@ -1,4 +1,4 @@
-//! Three answers to a change, and two to a question: done, refused, unknown; true now, or perhaps old.
+//! Outcomes of a change (done, refused, unknown) and of a read (current, possibly stale).
 
 use serde_json::{Value as Json, json};
 

@@ -1,4 +1,4 @@
-//! Keys of the registry in addresses, and imports.
+//! Registry keys in URLs, and imports.
 
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

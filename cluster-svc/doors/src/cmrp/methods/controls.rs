@@ -1,4 +1,4 @@
-//! Control codes: the caller names the room that it has, and hears how much it would take. Each kind of object has a method whose
+//! Control codes: the caller passes its buffer size and gets the required size. Each kind of object has a method whose
 //! code goes to its owner, and one that names the node.
 
 use cluster_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_MORE_DATA, RPC_S_CALL_FAILED};

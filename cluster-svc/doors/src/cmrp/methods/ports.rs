@@ -1,5 +1,5 @@
-//! Notification ports: a call waits at one until something happens that the port listens to. Version 1 hears one event at a time,
-//! version 2 all that wait; batch ports hear what was changed in the cluster registry.
+//! Notification ports: a call blocks until a subscribed event occurs. Version 1 returns one event at a time, version 2
+//! all queued events; batch ports report cluster registry changes.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,4 @@
-//! The service control manager, as far as programs ask it before they administer a cluster: does `ClusSvc` run here?
+//! Just enough of the service control manager for administration tools to check that `ClusSvc` is running.
 
 use cluster_api::codes::win32::{ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_HANDLE, ERROR_SERVICE_DOES_NOT_EXIST};
 use cluster_api::names;

@@ -1,5 +1,5 @@
-//! Files that are no resource DLL, made by changing one that is. The DLL is built by hand, so that the test needs no
-//! compiler for Windows.
+//! Invalid resource DLLs, made by altering a valid one. The DLL is built by hand, so that the test needs no Windows
+//! compiler.
 
 use object::pe;
 
