@@ -1,7 +1,7 @@
-//! Carrying out a batch: the rules of reference 06.4.
+//! Applying a batch: the rules of reference 06.4.
 //!
-//! The hive before the batch is kept while the commands run. That copy shares all keys with the hive, only the keys
-//! that the batch touches are copied, and a refused batch puts it back. So "all or nothing" needs no code per command.
+//! A copy of the hive is kept while the commands run, and is restored if the batch is refused. The two share every key
+//! that the batch does not touch. Atomicity therefore needs no per-command code.
 
 use std::cmp::Ordering;
 

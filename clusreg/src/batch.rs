@@ -1,9 +1,9 @@
-//! Batches: the only way to change a hive. A list of commands that is carried out as a whole or not at all.
+//! Batches: the only way to change a hive. A list of commands applied atomically.
 //!
 //! The commands are those of `ClusterRegBatchAddCommand` (reference 06.4) and one of ours. Two of them delete keys,
 //! because Windows has two behaviours: `ClusterRegDeleteKey` deletes one key, which must exist and have no subkeys
-//! ([`Command::DeleteKey`]); DELETE_KEY in a batch of Windows deletes the key with everything below and does not mind
-//! when it is missing ([`Command::DeleteTree`]). A program's own batch is translated to the second.
+//! ([`Command::DeleteKey`]); DELETE_KEY in a Windows batch deletes the whole subtree and ignores a missing key
+//! ([`Command::DeleteTree`]). A program's own batch is translated to the second.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,7 +1,7 @@
-//! What differs between two hives, key by key: how a store writes only what changed.
+//! The key-by-key difference between two hives, so that a store writes only what changed.
 //!
-//! Hives that descend from one another share the keys that neither has changed, and shared keys are skipped with all
-//! that is below them. So the cost is that of the change and of its neighbours, not that of the hive.
+//! Related hives share the keys that neither has changed, and shared subtrees are skipped. The cost depends on the
+//! change and its neighbours, not on the size of the hive.
 
 use crate::hive::{Hive, Node};
 use crate::name;

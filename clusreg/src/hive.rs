@@ -1,9 +1,8 @@
 //! The hive: the whole tree of keys and values, in memory.
 //!
-//! A hive is ordinary data: two hives with the same content are equal, the order of everything in it is fixed, and it
-//! changes only through [`Hive::apply`]. Copies share what they have in common (each key is reference counted and
-//! copied when it is first changed), so a copy costs nothing, going back to one after a refused batch is exact, and
-//! [`Hive::diff`] skips whole subtrees that two hives share.
+//! A hive is plain data: hives with the same content are equal, ordering is deterministic, and it changes only through
+//! [`Hive::apply`]. Keys are reference counted and copy-on-write, so cloning is free, rolling back a refused batch is
+//! exact, and [`Hive::diff`] skips shared subtrees.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! The hive as serde sees it: a flat list of keys, each before its subkeys.
 //!
-//! A flat list is compact (a key carries its own name and depth, not its path), always the same for equal hives, and
-//! reading it needs no recursion, so that no input can exhaust the stack. What is read is checked like any change:
-//! names, limits, duplicates.
+//! A flat list is compact (a key carries its own name and depth, not its path), identical for equal hives, and reading
+//! it needs no recursion, so that no input can exhaust the stack. Input is validated like any change: names, limits,
+//! duplicates.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

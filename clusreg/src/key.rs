@@ -1,4 +1,4 @@
-//! Reading one key: its values, its subkeys, and the figures about them.
+//! Reading one key: its values, subkeys and statistics.
 
 use crate::hive::Node;
 use crate::name;

@@ -1,11 +1,11 @@
 //! The cluster registry: keys, typed values, atomic batches and change watches, with a durable store below.
 //!
-//! This is what Windows loads as `HKLM\Cluster`: the one durable truth about the configuration of a cluster (reference
-//! 06). A [`Hive`] is the tree in memory, pure data without files, clocks or threads. It changes by a [`Batch`] only,
-//! which is carried out as a whole or refused as a whole with an [`Error`] that has a Win32 code. [`Hive::apply`]
-//! returns the [`Change`]s, from which [`Watches`] tell who is to be notified. [`reg_text`] reads and writes the
-//! `.reg` format. The feature `store` adds the module `store`, which keeps hives and other records on disk; the
-//! engine and the simulator do without it.
+//! This is what Windows loads as `HKLM\Cluster`: the durable source of truth for a cluster's configuration (reference
+//! 06). A [`Hive`] is the in-memory tree, pure data without files, clocks or threads. It changes only through a
+//! [`Batch`], which is applied atomically or refused with an [`Error`] that has a Win32 code. [`Hive::apply`] returns
+//! the [`Change`]s, from which [`Watches`] determines whom to notify. [`reg_text`] reads and writes the `.reg` format.
+//! The `store` feature adds the `store` module, which keeps hives and other records on disk; the engine and the
+//! simulator do not use it.
 //!
 //! ```
 //! use clusreg::{Batch, FileTime, Hive, Value};

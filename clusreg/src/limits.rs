@@ -1,9 +1,9 @@
 //! Every limit of the cluster registry, by name.
 //!
-//! The hive lives in memory on every node and travels in the replicated log, so nothing in it may grow without end.
-//! Limits marked *Windows* are those of the Windows registry; the others are ours, chosen well above what a real
-//! cluster holds (a hive of a large cluster is a few megabytes). Lengths "in characters" count UTF-16 code units, as
-//! Windows does. A change that would break a limit is refused as a whole and leaves the hive as it was.
+//! The hive lives in memory on every node and travels in the replicated log, so nothing in it may be unbounded. Limits
+//! marked *Windows* are those of the Windows registry; the others are ours, chosen well above what a real cluster holds
+//! (a large cluster's hive is a few megabytes). Lengths "in characters" count UTF-16 code units, as Windows does. A
+//! change that would break a limit is refused as a whole and leaves the hive as it was.
 
 /// Longest name of one key, in characters (*Windows*: 255).
 pub const KEY_NAME_CHARS: usize = 255;

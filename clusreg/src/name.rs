@@ -1,7 +1,7 @@
-//! Names and paths: what may be a key name, when two names are the same, and how a path is taken apart.
+//! Names and paths: valid key names, name comparison and path parsing.
 //!
-//! Names keep the case they were created with and are compared without regard to it, as `cluster_api::names` says; the folded form is
-//! also what the tree is ordered by.
+//! Names are case-preserving and case-insensitive, as defined in `cluster_api::names`. The tree is ordered by the
+//! folded form.
 //!
 //! Control characters are refused in all names, which Windows does not do: they would make the text forms ambiguous.
 

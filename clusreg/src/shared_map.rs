@@ -1,8 +1,8 @@
-//! An ordered map whose copies share what they have in common. The state of a cluster is copied whenever somebody reads it while it
-//! changes, which is all the time, and there may be thousands of resources, or values in one key.
+//! An ordered map with structural sharing. The cluster state is cloned whenever it is read while changing, which is all
+//! the time, and there may be thousands of resources, or of values in one key.
 //!
-//! The entries lie in chunks, in order; a change copies one chunk, the list of chunks, and the value. That is two levels of a tree, which
-//! is enough for as many entries as a cluster can have, and little code for each type, which counts in a web page.
+//! Entries are stored in ordered chunks; a change copies one chunk, the chunk list and the value. This two-level tree
+//! is enough for any cluster and generates little code per type, which matters in a web page.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;

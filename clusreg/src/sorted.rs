@@ -1,8 +1,8 @@
-//! An ordered map and set that are sorted vectors. Their methods do what those of `BTreeMap` and `BTreeSet` do, and they are
-//! serialized alike.
+//! An ordered map and set backed by sorted vectors. They behave and serialize like `BTreeMap` and `BTreeSet`.
 //!
-//! Most maps of a cluster hold a handful of nodes, and a B-tree is compiled again for each type of key and value: that was a third of
-//! the engine's code and build time. To insert or remove moves what follows, so a long queue is better off in a `BTreeMap`.
+//! Most maps of a cluster hold a handful of nodes, and a B-tree is compiled again for each type of key and value: that
+//! was a third of the engine's code and build time. Insertion and removal shift later entries, so a long queue is
+//! better off in a `BTreeMap`.
 
 mod set;
 

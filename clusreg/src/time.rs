@@ -1,6 +1,6 @@
 //! Time as the registry keeps it: a Windows `FILETIME`.
 //!
-//! The hive never asks for the time. Whoever applies a batch hands in the time of the change, so that every replica
+//! The hive never reads a clock. The caller applying a batch supplies the time of the change, so that every replica
 //! stores the same one.
 
 use serde::{Deserialize, Serialize};

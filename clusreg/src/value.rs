@@ -1,9 +1,9 @@
 //! Values: a type number and raw bytes, exactly as the Windows registry keeps them.
 //!
-//! Strings are UTF-16, little endian, with a NUL at the end; a list of strings has a NUL after each and one more at
-//! the end. Writers are trusted with nothing: the readers here take strings without their NULs, of odd length and
-//! with broken surrogates. The type is only a label, any number is allowed, and data need not fit its type (a DWORD
-//! of three bytes can be stored and read back, it just has no number in it), as on Windows.
+//! Strings are NUL-terminated UTF-16LE; a string list has a NUL after each string and one more at the end. Writers are
+//! not trusted: readers accept missing NULs, odd lengths and broken surrogates. As on Windows, the type is only a
+//! label: any number is allowed, and the data need not match it (a three-byte DWORD can be stored and read back, but
+//! has no numeric value).
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 

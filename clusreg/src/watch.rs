@@ -1,9 +1,9 @@
-//! Watches: who wants to be told about which changes of the registry.
+//! Watches: subscriptions to registry changes.
 //!
 //! This is the registry part of `RegisterClusterNotify` (reference 06.5 and 08.3): a watch names a key, says whether
-//! the keys below count too, and filters by the kind of change. [`Watches::matching`] is asked after each batch with
-//! the changes that [`crate::Hive::apply`] returned. A watch is about a path, so it stays when its key is deleted and
-//! goes on when the key is created again. Queues, handles and waiting threads are the business of the caller.
+//! subkeys are included, and filters by the kind of change. [`Watches::matching`] is called after each batch with the
+//! changes that [`crate::Hive::apply`] returned. A watch refers to a path, so it survives deletion of its key and
+//! resumes when the key is re-created. Queues, handles and waiting threads are left to the caller.
 //!
 //! Keys have no attributes here, so the bit [`ATTRIBUTES`] is accepted and never reported.
 

@@ -1,4 +1,4 @@
-//! The codes of refusals, held against the table of the reference.
+//! Refusal codes, checked against the reference table.
 
 use clusreg::{Comparison, Error};
 

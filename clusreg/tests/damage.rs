@@ -1,6 +1,6 @@
-//! Damaged stores: cut, with flipped bits, overwritten. Opening one gives a store or an error that says what to do,
-//! never a panic and never a hang, and a hive that comes back is the one that was committed last: sled alone goes
-//! back to an earlier state without a word.
+//! Damaged stores: truncated, bit-flipped, overwritten. Opening one yields a store or an error with a remedy, never a
+//! panic or a hang. A recovered hive is the last one committed, whereas sled alone silently reverts to an earlier
+//! state.
 
 #![cfg(feature = "store")]
 

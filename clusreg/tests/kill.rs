@@ -1,10 +1,10 @@
-//! Killed at a random moment (SIGKILL), a node loses nothing that was acknowledged, and its hive is whole.
+//! Killed at a random moment (SIGKILL), a node loses nothing that was acknowledged, and its hive is intact.
 //!
-//! This program starts itself as a child, told apart by an environment variable. The child goes on from the hive it
+//! This program starts itself as a child, told apart by an environment variable. The child continues from the hive it
 //! finds and commits one numbered step after the other, printing each number when `commit` has returned. The parent
-//! kills it, opens the store, and works the steps out for itself: the hive must be exactly the one after step n, for
-//! an n not below the last printed one, and the record beside the hive must be that of the same step.
-//! CLUSREG_KILL_SEED repeats the moments of a run.
+//! kills it, opens the store, and recomputes the steps: the hive must be exactly the one after step n, for an n not
+//! below the last printed one, and the record beside the hive must be that of the same step. CLUSREG_KILL_SEED replays
+//! a run's kill times.
 
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;

@@ -1,7 +1,7 @@
-//! Calls to resources and what comes back, in the words that the engine and a Resource Monitor share.
+//! Resource calls and their results, shared by the engine and the Resource Monitor.
 //!
-//! The engine does not know what a DLL is. It says "bring this resource online, this is call number 7 to it", and hears
-//! what became of call number 7. The service carries both between the engine and the monitor processes.
+//! The engine knows nothing of DLLs. It issues "bring this resource online, call number 7" and receives the outcome of
+//! call 7. The service relays both between the engine and the monitor processes.
 
 use std::sync::Arc;
 

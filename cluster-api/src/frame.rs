@@ -1,9 +1,9 @@
 //! Frames: how a message becomes bytes on a connection or in a file.
 //!
-//! A frame is a 4-byte little-endian length and that many bytes of postcard. Each protocol has its own [`Frames`] with the
-//! longest body that it takes. Whatever the other side sends, the answer is a message or a [`FrameError`], never a panic and
-//! never an allocation beyond that length. A blocking socket or a file uses [`Frames::read`] and [`Frames::write`]; who waits
-//! in another way uses [`Frames::encode`], [`Frames::body_length`] and [`decode`].
+//! A frame is a 4-byte little-endian length and that many bytes of postcard. Each protocol has its own [`Frames`] with
+//! a maximum body length. Any input yields a message or a [`FrameError`], never a panic and never an allocation beyond
+//! that length. A blocking socket or a file uses [`Frames::read`] and [`Frames::write`]; other callers use
+//! [`Frames::encode`], [`Frames::body_length`] and [`decode`].
 
 use std::io::{self, ErrorKind, Read, Write};
 

@@ -1,4 +1,4 @@
-//! Names of things: nodes, groups, resources, requests.
+//! Ids of nodes, groups and resources.
 
 use std::fmt;
 use std::str::FromStr;

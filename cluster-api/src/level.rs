@@ -1,4 +1,4 @@
-//! How grave something is that is told.
+//! The severity of a message.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,15 +1,15 @@
-//! One vocabulary for all of Wolfden: what can be asked of a cluster and ordered, and what comes back.
+//! The vocabulary shared by all of Wolfden: cluster queries, orders and responses.
 //!
-//! The engine decides in these words, the Cluster service and a Resource Monitor talk in them, and every way into a cluster
-//! translates to them and back. Pure: no clock, socket or file, and nothing of ours below it.
+//! The engine, the Cluster service and the Resource Monitor use these types, and every client interface translates to
+//! and from them. Pure: no clock, socket or file, and no dependency on our other crates.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`names`] | when two names are the same |
-//! | [`codes`] | control codes and Win32 errors with their names, and who answers a control code |
-//! | [`checkpoint`] | where registry checkpoints stand |
-//! | [`call`] | entry points of a resource, what became of a call, why a resource failed |
-//! | [`rpc`] | what programs ask and order, and what they are told |
+//! | [`names`] | name comparison |
+//! | [`codes`] | control codes and Win32 errors with their names, and control code routing |
+//! | [`checkpoint`] | where registry checkpoints are stored |
+//! | [`call`] | resource entry points, call outcomes, failure causes |
+//! | [`rpc`] | client requests and responses |
 //! | [`frame`] | how a message becomes bytes on a connection |
 //!
 //! A resource DLL needs [`codes`] and [`names`] alone; everything else is behind the feature `messages`.

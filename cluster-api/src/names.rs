@@ -1,11 +1,11 @@
-//! When two names are the same. Nodes, groups, resources, types, properties, keys and values keep the case in which they
-//! were named and are found without regard to it; this is the one place that says what that means, for the cluster registry,
-//! the engine, every way in, and resource libraries.
+//! Name comparison. Names of nodes, groups, resources, types, properties, keys and values are case-preserving and
+//! case-insensitive. This is the single definition, used by the cluster registry, the engine, every client interface
+//! and resource libraries.
 //!
 //! Two names are the same when their **folded** forms are equal. Folding follows Windows, which maps one UTF-16 unit to
 //! one: each character becomes its upper-case form if that form is a single character. So `ß` stays `ß` (its upper case
-//! would be two letters), characters beyond U+FFFF stay as they are, and no foreign letter ever becomes an ASCII one (`ı`
-//! stays `ı`). For that reason words of ASCII letters can be compared here as well. The upper-case table is the one of Rust's
+//! would be two letters), characters beyond U+FFFF stay as they are, and no non-ASCII letter ever becomes an ASCII one
+//! (`ı` stays `ı`). For that reason ASCII words can be compared here as well. The upper-case table comes from Rust's
 //! standard library; ASCII and the alphabets in use are the same in every version of it.
 //!
 //! ```

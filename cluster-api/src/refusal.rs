@@ -1,4 +1,4 @@
-//! What a client hears of its request when it does not hear that it is done: a refusal, or that nobody knows.
+//! The response to a request that is not confirmed as done: refused, or outcome unknown.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Time as the engine knows it: a number of milliseconds that the caller hands in. The engine never asks for it.
+//! Engine time: milliseconds supplied by the caller. The engine never reads a clock.
 
 use std::ops::{Add, Sub};
 

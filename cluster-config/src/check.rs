@@ -1,4 +1,4 @@
-//! What is wrong with a document by itself, whatever cluster it is for.
+//! Document validation that does not depend on the target cluster.
 
 use std::fmt;
 

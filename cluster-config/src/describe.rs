@@ -1,7 +1,7 @@
-//! A cluster registry as a document: that of a cluster of ours, and that of a real one.
+//! Converts a cluster registry, Wolfden's or a real one, to a document.
 //!
-//! Both have the same keys (reference 06.2). What is not documented, or differs between systems, is read in every way that
-//! makes sense, and the findings say so.
+//! Both have the same keys (reference 06.2). Undocumented or system-dependent data is read in every plausible way, and
+//! the findings say so.
 
 mod dependencies;
 

@@ -1,6 +1,6 @@
-//! The document: a whole configuration in names, without ids, addresses of nodes and anything that only one cluster has.
+//! The document: a whole configuration by name, without ids, node addresses or anything else unique to one cluster.
 //!
-//! What a document does not say stays as it is when it is applied. So the same shapes serve for a whole cluster and for one
+//! Applying a document leaves whatever it omits unchanged, so the same types can describe a whole cluster or one
 //! property of one group.
 
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
-//! What came of reading something: what was guessed, what was dropped, what became another thing than it was.
+//! Findings from reading an input: what was guessed, dropped or converted.
 //!
-//! Whoever imports a cluster wants to know how far the copy can be trusted. Nothing is guessed without a line here.
+//! They show how far an imported cluster can be trusted. Every guess is recorded here.
 
 use std::fmt;
 

@@ -1,6 +1,6 @@
-//! A cluster of its own from a document: all nodes up, everything online that is to be, the quorum as it says.
+//! Builds a new cluster from a document: all nodes up, with online states and quorum as specified.
 //!
-//! This is what a simulator starts from. Nothing runs; every call to a resource is taken to have returned well.
+//! This is a simulator's initial state. Nothing runs; every resource call is assumed to succeed.
 
 use clusreg::{Batch, Value};
 use cluster_api::rpc::Kind;

@@ -1,20 +1,20 @@
-//! A whole configuration as a document: written from a cluster, compared with one, applied to one, and made from what a real
-//! cluster gives.
+//! A whole configuration as a document: exported from a cluster, compared with one, applied to one, or imported from a
+//! real cluster.
 //!
-//! | module | what it knows |
+//! | module | purpose |
 //! |---|---|
-//! | `document` | the shapes: objects in names, with common and private properties |
+//! | `document` | the types: objects by name, with common and private properties |
 //! | `text` | TOML and JSON |
 //! | `describe` | a cluster registry as a document: [`export`] |
-//! | `check` | what is wrong with a document by itself |
-//! | `plan` | what makes a cluster as a document says: [`plan()`], [`difference`] |
-//! | `found` | a cluster of its own from a document, for a simulator: [`cluster_of`] |
+//! | `check` | standalone validation |
+//! | `plan` | the orders that make a cluster match a document: [`plan()`], [`difference`] |
+//! | `found` | a new cluster from a document, for a simulator: [`cluster_of`] |
 //! | `import` | documents from registry exports, cluster logs and the cmdlets of real clusters |
 //!
-//! Pure: no file, no clock, no dice. The service, the command line and the web page use it alike.
+//! Pure: no files, clock or randomness. The service, the command line and the web page all use it.
 //!
-//! Deliberately absent: keys of the registry that belong to no object (`cluster registry export` has them), and everything
-//! that runs: owners, states, history.
+//! Deliberately absent: registry keys that belong to no object (`cluster registry export` has them), and run-time
+//! state: owners, states, history.
 
 #![forbid(unsafe_code)]
 

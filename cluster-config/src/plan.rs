@@ -1,12 +1,11 @@
-//! From a cluster and a document to the orders that make the cluster so.
+//! Plans the orders that make a cluster match a document.
 //!
-//! 1. What the document says becomes so. What it does not say stays, unless it is to be exact: then the document is the whole
-//!    truth, and everything beyond it goes.
-//! 2. New objects are made by one import (`Command::Import`), which places groups and starts what is to run. What is here
-//!    already is changed by the same orders that people give.
-//! 3. Each order is tried on a copy first. What the engine refuses there is a problem, with the engine's own words.
-//! 4. A plan for a cluster that is as the document says has no orders. Some things can only be done when others have come to
-//!    rest: a resource has to be offline before it is deleted. They are done by the plan that is made then.
+//! 1. Everything in the document is applied. What it omits is kept, except in exact mode, where it is removed.
+//! 2. New objects are created by one import (`Command::Import`), which places groups and starts what should run.
+//!    Existing objects are changed by ordinary orders.
+//! 3. Each order is tried on a copy first. A refusal is reported as a problem, with the engine's message.
+//! 4. If the cluster already matches, the plan is empty. Some steps must wait for others to settle (a resource must be
+//!    offline before it is deleted) and are left to a later plan.
 
 mod compare;
 mod create;

@@ -1,8 +1,8 @@
-//! Names for ids: which object an id means, and how it stands in a text.
+//! Translates between object ids and name references in text.
 //!
-//! Values of the registry name objects by their ids, and those belong to one cluster. In a document an id that stands in a
-//! text is the object that it means, `[[resource Web IP]]`, and becomes the id again that this object has where the document
-//! is applied. Names of objects have no square brackets, so the end is certain.
+//! Registry values refer to objects by id, and ids are specific to one cluster. In a document, an id inside a string
+//! becomes a reference such as `[[resource Web IP]]`, which is resolved to the object's id in the target cluster.
+//! Object names cannot contain square brackets, so the end is unambiguous.
 
 use clusreg::{Hive, Key, Value, VecMap};
 use cluster_api::rpc::Kind;

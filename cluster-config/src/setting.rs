@@ -1,8 +1,8 @@
-//! One value of a property as it stands in a document.
+//! A property value as written in a document.
 //!
-//! People write `Priority = 3000`, `Address = "10.0.0.9"` and `Owners = ["n1", "n2"]`; that is enough for nearly everything. A
-//! value that would come back as another one in this form says its type: `{ type = "REG_QWORD", value = "5" }`, and when even
-//! that is not exact, its bytes.
+//! People write `Priority = 3000`, `Address = "10.0.0.9"` and `Owners = ["n1", "n2"]`; that is enough for nearly
+//! everything. A value that would not round-trip in this form states its type: `{ type = "REG_QWORD", value = "5" }`,
+//! and if even that is lossy, its bytes.
 
 use std::fmt;
 

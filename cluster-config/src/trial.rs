@@ -1,5 +1,4 @@
-//! A copy of a cluster on which orders are tried out, each by the rules of the engine. What it refuses never reaches the
-//! cluster.
+//! A copy of a cluster for dry-running orders under the engine's rules. A refused order never reaches the cluster.
 
 use cluster_engine::call::Status;
 use cluster_engine::state::{Answer, ClusterState, Command, LogBatch, Proposal, ResourceState};

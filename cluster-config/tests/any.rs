@@ -1,4 +1,4 @@
-//! Any two configurations: one can be made the other, and then they are the same text.
+//! Any configuration can be turned into any other, and both then export the same text.
 
 use cluster_config::{
     AffinityRule, Document, Format, Group, GroupSet, Plain, Plan, Quorum, Resource, ResourceType, Setting, Settings,

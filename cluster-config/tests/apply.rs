@@ -1,4 +1,4 @@
-//! Documents and clusters: what is written, what differs, and that applying a document makes it so.
+//! Documents and clusters: export, diff and apply.
 
 use cluster_config::{Document, Format, Group, Plan, Setting, cluster_of, difference, export, plan};
 use cluster_engine::state::{ClusterState, ResourceState};

@@ -1,4 +1,4 @@
-//! What a real cluster gives becomes a document, and a cluster.
+//! Importing a real cluster's data as a document and a cluster.
 
 use std::fmt::Write as _;
 

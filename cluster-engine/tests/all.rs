@@ -1,4 +1,4 @@
-//! The tests from outside, as one program: the whole is linked once.
+//! The integration tests, in one binary so that they link only once.
 
 mod expressions;
 mod formats;

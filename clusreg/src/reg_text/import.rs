@@ -1,4 +1,4 @@
-//! Reading `.reg` text, also text that people wrote by hand.
+//! Reading `.reg` text, including hand-written text.
 
 use super::{HEADER, ROOTS, RegTextError};
 use crate::batch::{Batch, Command};

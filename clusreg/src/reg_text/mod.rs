@@ -1,12 +1,13 @@
-//! The `.reg` text format of Windows' registry editor: how a hive leaves and enters the cluster as text.
+//! The `.reg` text format of Windows' registry editor: hive export and import.
 //!
-//! An export starts with `Windows Registry Editor Version 5.00` and writes each key as `[HKEY_LOCAL_MACHINE\Cluster\...]`
-//! with its values below: text in quotes, `dword:` and eight digits, and `hex(n):` with the type number and bytes for
-//! everything else. Text that quotes cannot carry (control characters, missing NULs, broken UTF-16) is written as
-//! `hex(1):`, so that an import brings back the very same bytes. Times of last writes have no place in the format.
+//! An export starts with `Windows Registry Editor Version 5.00` and writes each key as
+//! `[HKEY_LOCAL_MACHINE\Cluster\...]` with its values below: text in quotes, `dword:` and eight digits, and `hex(n):`
+//! with the type number and bytes for everything else. Text that quotes cannot carry (control characters, missing NULs,
+//! broken UTF-16) is written as `hex(1):`, so that an import restores the same bytes. The format has no last-write
+//! times.
 //!
-//! An import also understands what people write by hand: comments, `-` to delete, long lines continued with `\`.
-//! It turns a text into a [`crate::Batch`]; nothing changes until that is applied.
+//! An import also accepts hand-written syntax: comments, `-` to delete, long lines continued with `\`. It turns a text
+//! into a [`crate::Batch`]; nothing changes until that is applied.
 
 mod export;
 mod import;

@@ -2,12 +2,12 @@
 //!
 //! - All trees share one sled tree, told apart by a prefix: one batch is then atomic over all of them.
 //! - A long record is kept in chunks. sled would put a large page into a file of its own, which it never syncs.
-//! - `flush` of sled does not sync; [`Db::flush`] does, with a handle of its own on sled's file.
-//! - sled may panic on damaged files. Every call into it goes through one door that turns this into an error.
+//! - sled's `flush` does not sync; [`Db::flush`] does, through its own handle to sled's file.
+//! - sled may panic on damaged files. Every call into it goes through one wrapper that turns this into an error.
 //! - An empty store and one that lost everything look alike to sled. A marker file tells them apart.
-//! - After damage sled may silently go back to an earlier state. Writes are counted in the store, and the count that
-//!   was flushed is noted in a small file beside it; a store that is behind its note is damaged. The note is written
-//!   after the sync and not synced itself: it may lag after a loss of power, it is never ahead.
+//! - After damage sled may silently revert to an earlier state. Writes are counted in the store, and the flushed count
+//!   is recorded in a small side file; a store that is behind that count is damaged. The file is written after the sync
+//!   and not synced itself: it may lag after a power loss, but is never ahead.
 
 use std::collections::BTreeMap;
 use std::fs::File;

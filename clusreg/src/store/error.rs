@@ -1,4 +1,4 @@
-//! What can go wrong with a store. What helps when its content is lost is the business of whoever has copies.
+//! Store errors. Recovering lost content is up to the caller that has copies.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! The last resort: the whole hive as a `.reg` text file, replaced as a whole so that one good file is always there.
+//! The last resort: the whole hive as a `.reg` text file, replaced atomically so that a valid file always exists.
 
 use std::fs::File;
 use std::io::Write;

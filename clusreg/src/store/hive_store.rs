@@ -1,11 +1,10 @@
 //! A hive in a store: one record per registry key, and one that seals them.
 //!
-//! The store keeps a copy of the hive as it was last written (the copy shares everything with the hive, see
-//! [`Hive::diff`]) and so knows what to write: the keys that differ, however many batches lie between. The seal holds
-//! the number of records and a sum over their checksums and is written with them. If a part of the records is lost
-//! or changed on the disk, the seal no longer fits and opening says so, instead of running a cluster on half a
-//! configuration. A store that went back to an earlier whole state cannot be told that way; whoever keeps an index
-//! beside the hive (see [`HiveStore::commit_with`]) can.
+//! The store keeps a structurally shared copy of the hive as last written (see [`Hive::diff`]) and writes only the keys
+//! that differ, however many batches were applied since. The seal, written with the records, holds their count and the
+//! sum of their checksums. If records are lost or corrupted, the seal no longer matches and opening fails, rather than
+//! running a cluster on half a configuration. The seal cannot detect a rollback to an earlier consistent state; a
+//! caller that stores an index with the hive (see [`HiveStore::commit_with`]) can.
 
 use serde::{Deserialize, Serialize};
 

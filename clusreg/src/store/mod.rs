@@ -1,11 +1,11 @@
-//! The durable store: records on disk, and the hive among them. The only place that knows sled.
+//! The durable store: records on disk, including the hive. The only module that uses sled.
 //!
-//! [`Db`] keeps named trees of keys and bytes. Several records, in several trees, are written as one: all or none of
-//! them survive a crash. What [`Db::flush`] has returned from survives the loss of power too. [`HiveStore`] keeps a
-//! hive in such a store, writes only the keys that changed, and notices when a part of it was lost.
+//! [`Db`] holds named trees of keys and bytes. A write of several records, across trees, is crash-atomic. Once
+//! [`Db::flush`] returns, it also survives a power loss. [`HiveStore`] keeps a hive in such a store, writes only
+//! changed keys, and detects partial loss.
 //!
-//! A store that is damaged is reported with the folder and the way out; nothing here panics on what is on the disk.
-//! The last resort is a text file ([`export_to`], [`import_from`]) that also a person can read.
+//! A damaged store is reported with its folder and a remedy; no disk content causes a panic. The last resort is a
+//! human-readable text file ([`export_to`], [`import_from`]).
 
 mod db;
 mod error;

@@ -1,4 +1,4 @@
-//! Random batches and hives for the property tests, out of few names so that they meet.
+//! Random batches and hives for property tests, using few names so that they collide.
 
 #![allow(dead_code, reason = "each test program uses its own part")]
 

@@ -1,9 +1,9 @@
-//! Who answers a control code (reference 01.8, 05.3).
+//! Control code routing (reference 01.8, 05.3).
 //!
-//! A code of a resource or a resource type goes to its library unless only the service knows the answer; what the library
-//! leaves alone (result 1) the monitor or the service processes, if there is anything to process. Codes of all other objects
-//! are the service's. Internal codes are sent by the service alone. Pure: `tests/routing.rs` holds every row of the
-//! reference against it.
+//! A resource or resource type code goes to its library unless only the service knows the answer. If the library
+//! declines it (result 1), the monitor or the service applies any default processing. The service handles codes for all
+//! other objects, and only it sends internal codes. Pure: `tests/routing.rs` checks it against every row of the
+//! reference.
 
 use super::control::*;
 

@@ -1,7 +1,7 @@
-//! Batches of the cluster registry as bytes: CLUSTER_REG_BATCH_UPDATE, as the real clusapi.dll sends them (MS-CMRP 2.2.3.17).
+//! Cluster registry batches as bytes: CLUSTER_REG_BATCH_UPDATE, as the real clusapi.dll sends them (MS-CMRP 2.2.3.17).
 //!
-//! After a version, each command is its number, the type of its value, its name with a terminating zero, and its data; each begins at
-//! an even place.
+//! After a version, each command is its number, the type of its value, its name with a terminating zero, and its data;
+//! each begins at an even offset.
 
 use super::{RegCommand, RegValue};
 

@@ -1,4 +1,4 @@
-//! Which news a notification port wants to hear, the same for libclusapi and for foreign clients (reference 08.3).
+//! The event filter of a notification port, shared by libclusapi and foreign clients (reference 08.3).
 
 use super::{Event, Id, KeyChange, Kind, RegCommand, RegValue, object_type};
 use crate::names;

@@ -1,8 +1,8 @@
-//! What resources depend on, as a registry has it.
+//! Resource dependencies as stored in a registry.
 //!
-//! Clusters of ours have an expression in the key of the resource, old real ones a list of ids, newer ones the key
-//! `Dependencies`. How that is laid out is not documented: whatever in it names two resources is taken for a dependency, in the
-//! direction that its names tell.
+//! Wolfden stores an expression in the resource's key, old real clusters a list of ids, and newer ones a `Dependencies`
+//! key. Its layout is undocumented: any entry that names two resources is treated as a dependency, in the direction its
+//! names suggest.
 
 use clusreg::{Hive, Key, Value, VecMap};
 use cluster_api::names::fold;

@@ -1,7 +1,7 @@
-//! JSON of the cmdlets: `Get-ClusterGroup | ConvertTo-Json` and its kin.
+//! Cmdlet JSON: `Get-ClusterGroup | ConvertTo-Json` and similar.
 //!
-//! What an object is, its members tell. Enumerations are numbers or words, and an object inside another one may be its name
-//! alone, because ConvertTo-Json ends after two levels.
+//! An object's kind is inferred from its members. Enumerations are numbers or words, and a nested object may be just
+//! its name, because ConvertTo-Json stops at two levels.
 
 use clusreg::{Value, ValueType};
 use cluster_api::names::same;

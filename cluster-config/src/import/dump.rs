@@ -1,9 +1,9 @@
-//! The tables of a cluster log: what every object was when the log was written.
+//! The tables of a cluster log: a dump of every object when the log was written.
 //!
-//! `[=== Resources ===]`, a line of column names, a line per object, an empty line. The names of the columns are those of members
-//! in the real service and differ between versions, so a column is known by its name without what stands around it, and
-//! what nobody knows is passed over. Values are not quoted: a name with a comma in it moves the rest of its line, which is seen
-//! by the count, and the line is left out.
+//! A table is `[=== Resources ===]`, a line of column names, one line per object and an empty line. Columns are named
+//! after members of the real service and vary by version, so names are matched without their decoration and unknown
+//! columns are ignored. Values are not quoted: a comma in a name shifts the rest of the line, which is detected by the
+//! field count, and the line is skipped.
 
 use clusreg::{Value, ValueType};
 use cluster_api::names::same;

@@ -1,5 +1,5 @@
-//! Which letters the bytes of a file are. `reg export` and Windows PowerShell write UTF-16, newer programs UTF-8, old ones the
-//! code page of the system. None of them says so but by a mark at the beginning, which may be missing.
+//! Text encoding detection. `reg export` and Windows PowerShell write UTF-16, newer programs UTF-8, and old ones the
+//! system code page. The only declaration is a byte order mark, which may be missing.
 
 /// How much of a file is looked at to find out.
 const SAMPLE_BYTES: usize = 4096;

@@ -1,7 +1,7 @@
-//! Makes what was read fit for a cluster of ours.
+//! Adapts imported data to a Wolfden cluster.
 //!
-//! A real cluster is not always what its documentation says, and a file may have been edited. Whatever [`Document::problems`]
-//! would complain of is put right here, and told.
+//! A real cluster is not always what its documentation says, and a file may have been edited. Whatever
+//! [`Document::problems`] would flag is fixed and reported here.
 
 use clusreg::{VecMap, VecSet};
 use cluster_api::names::{find, fold, same};

@@ -1,4 +1,4 @@
-//! One cluster registry, put together from all that was given. What stands there already is not written again.
+//! One cluster registry merged from all inputs. Existing entries are not overwritten.
 
 use clusreg::{Batch, FileTime, Hive, Value, VecMap};
 use cluster_api::names::find;

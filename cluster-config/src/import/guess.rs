@@ -1,5 +1,5 @@
-//! Dependencies that nobody has told: a dump of a cluster log has none, and a registry may keep them in a way that is not
-//! documented. What usually depends on what is known from the types.
+//! Guesses missing dependencies from the resource types: a cluster log dump has none, and a registry may store them in
+//! an undocumented form.
 
 use cluster_api::names::same;
 

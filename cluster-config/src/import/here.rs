@@ -1,8 +1,8 @@
-//! Which resources of a real cluster can be hosted for real here: those of types that work here, with parameters that mean something
-//! on this machine, that depend on nothing that is played.
+//! Which resources of a real cluster can really be hosted here: those with a supported type, parameters that are valid
+//! on this machine, and no simulated dependencies.
 //!
-//! What is in files and on disks of the real cluster is not here. So a disk, a share or a program counts only when its path is one of
-//! this system, and an address when it is a loopback address, which every computer has.
+//! The real cluster's files and disks are unavailable, so a disk, share or program qualifies only if its path belongs
+//! to this system, and an address only if it is a loopback address.
 
 use clusreg::VecSet;
 use core::net::IpAddr;

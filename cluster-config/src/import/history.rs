@@ -1,8 +1,8 @@
 //! The lines of a cluster log: what happened to groups, resources and nodes.
 //!
-//! `00001f40.00001f50::2020/05/21-14:03:07.123 INFO  [RCM] text`, and in the sections of the event channels a word in brackets
-//! before it. Most lines say nothing that an onlooker sees; those that do are known by their text, and by that alone: the level
-//! says nothing, and the words differ little between Windows Server 2008 and today.
+//! A line reads `00001f40.00001f50::2020/05/21-14:03:07.123 INFO  [RCM] text`, preceded in event channel sections by a
+//! word in brackets. Most lines describe no visible change. The rest are recognized by their text alone: the level is
+//! no guide, and the wording has changed little since Windows Server 2008.
 
 use std::collections::VecDeque;
 

@@ -1,28 +1,28 @@
-//! What a real cluster gives, as a document: an export of its registry, its cluster log, JSON of its cmdlets.
+//! Builds a document from a real cluster's registry export, cluster log and cmdlet JSON.
 //!
-//! | command there | what it has |
+//! | command | contents |
 //! |---|---|
 //! | `reg export HKLM\Cluster cluster.reg` | the whole configuration, with private properties and owners |
-//! | `Get-ClusterLog -Destination .` | objects as far as the dump has them, and what happened |
-//! | `Get-ClusterGroup \| ConvertTo-Json` and its kin | one kind of object each, with common properties |
+//! | `Get-ClusterLog -Destination .` | the objects in its dump, and the history |
+//! | `Get-ClusterGroup \| ConvertTo-Json` and similar | one kind of object each, with common properties |
 //!
-//! All of them are gathered in one cluster registry, the export first: the others add what it does not have. That is read as
-//! any registry is, made fit for a cluster of ours, and cleared of secrets. Every guess on the way is a finding.
+//! The inputs are merged into one cluster registry: the export first, with the others filling gaps. The result is read
+//! like any registry, adapted to Wolfden, and stripped of secrets. Every guess is recorded as a finding.
 //!
-//! | file | what it knows |
+//! | file | purpose |
 //! |---|---|
-//! | `encoding` | which letters the bytes are |
-//! | `registry` | exports of a registry, also cut ones and those of a hive that was loaded under another name |
+//! | `encoding` | text encoding detection |
+//! | `registry` | registry exports, even if truncated or from a hive loaded under another name |
 //! | `dump` | the tables of a cluster log |
 //! | `history` | the lines of a cluster log: what happened |
 //! | `past` | what happened, for the page and for reports |
 //! | `cmdlets` | JSON |
-//! | `names` | names that cannot be here |
-//! | `fit` | types and dependencies that cannot be here |
-//! | `guess` | dependencies that nobody has told |
-//! | `secrets` | what is not kept |
-//! | `rename` | other names for hosts |
-//! | `settle_in` | the roles of a real cluster in one that runs |
+//! | `names` | invalid names |
+//! | `fit` | unsupported types and dependencies |
+//! | `guess` | missing dependencies |
+//! | `secrets` | removing secrets |
+//! | `rename` | anonymizing host names |
+//! | `settle_in` | adding a real cluster's roles to a running cluster |
 //! | `here` | which of their resources can be hosted |
 
 mod cmdlets;

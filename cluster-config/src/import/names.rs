@@ -1,5 +1,5 @@
-//! Names that a cluster of ours cannot have: with brackets, which dependencies are written with, or taken already but for their
-//! case. They are changed in the registry, where everybody else has the object by its id.
+//! Names that Wolfden cannot accept: those with brackets (dependency syntax), and duplicates that differ only in case.
+//! They are changed in the registry, where all references to the object use its id.
 
 use clusreg::{Batch, FileTime, Hive, Value, VecSet};
 use cluster_api::names::fold;

@@ -1,7 +1,7 @@
-//! What happened there, for the page and for reports: how things stood at the end, and the lines that led to it.
+//! The imported history, for the page and for reports: the final state and the log lines that led to it.
 //!
-//! Both have the names of the REST API, so that the page goes back from the end change by change, as it does with a cluster that
-//! runs (`web-ui/src/report/logged.ts`). What no file tells is left out: a group of which nothing is known has no lane.
+//! Both use the REST API's names, so the page can step back from the end change by change, as for a live cluster
+//! (`web-ui/src/report/logged.ts`). Anything not in the files is omitted: a group with no data has no lane.
 
 use clusreg::{VecMap, VecSet};
 use cluster_api::rpc::Kind;

@@ -1,7 +1,7 @@
 //! Exports of a cluster's registry (`reg export HKLM\Cluster`), as people send them.
 //!
-//! 1. Support loads the hive of a dead cluster under another name; then the keys stand below that one.
-//! 2. A file is cut, or somebody has edited it. Each key is read by itself, so that one wrong line costs one value.
+//! 1. Support may load a dead cluster's hive under another name; the keys are then under that name.
+//! 2. A file may be truncated or edited. Each key is parsed separately, so one bad line costs one value.
 
 use clusreg::{Batch, Command, VecMap, reg_text};
 use cluster_api::names::same;

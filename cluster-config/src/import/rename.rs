@@ -1,7 +1,6 @@
-//! Other names for hosts, so that a configuration can be shown to others: nodes, the cluster, the names on the network, and the
-//! domain behind them. Each is replaced wherever it stands as a whole word, in names of resources, keys and values and in what
-//! happened as well. Addresses stay: without them nobody could see which networks there are. Binary values go: nobody can see
-//! whether a name is in them.
+//! Anonymizes host names so that a configuration can be shared: nodes, the cluster, network names and their domain.
+//! Each is replaced wherever it occurs as a whole word, including in resource names, keys, values and the history.
+//! Addresses are kept because they identify the networks. Binary values are dropped because they may hide a name.
 
 use clusreg::ValueType;
 use cluster_api::names::{fold, same};

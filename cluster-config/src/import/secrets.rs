@@ -1,7 +1,7 @@
-//! What an export of a real cluster has and nobody else should: passwords, keys, tokens, and who may do what.
+//! Removes secrets from a real cluster's export: passwords, keys, tokens and permissions.
 //!
-//! A value is a secret by its name, or because a password stands in it. It is dropped, not hidden: a document has no place
-//! where it could still be.
+//! A value is secret if its name suggests so or it contains a password. It is dropped, not masked, so no trace remains
+//! in the document.
 
 use cluster_api::names::fold;
 

@@ -1,8 +1,8 @@
-//! A real cluster's roles in a cluster that runs already.
+//! Adds a real cluster's roles to a running cluster.
 //!
-//! Which cluster that is stays as it is: its name, its votes, its networks, and the groups that it is made of. The roles come,
-//! and so that they can fail over, each node of the real cluster is one of the nodes that are here. A resource whose disks and
-//! addresses are not here is played, by a type with a name that says so; what can be had here is hosted for real (`here`).
+//! The target keeps its identity: its name, votes, networks and core groups. Each real node is mapped to a target node
+//! so that the roles can fail over. A resource whose disks and addresses are unavailable is simulated, by a type whose
+//! name says so; the rest are really hosted (`here`).
 
 use cluster_api::names::{find, fold, same};
 

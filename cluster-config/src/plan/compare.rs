@@ -1,4 +1,4 @@
-//! Properties of objects that are here: what differs, and the orders that change it.
+//! Properties of existing objects: the differences, and the orders that apply them.
 
 use clusreg::{Key, Value};
 use cluster_api::names::same;

@@ -1,7 +1,7 @@
-//! Making what is not here: groups, resources and types by one import, sets and rules by their own orders.
+//! Creates missing objects: groups, resources and types by one import, sets and rules by their own orders.
 //!
-//! The import gets a registry text of the new objects alone. What is here already stands in it only as far as the new ones
-//! need it: a group that gets another resource.
+//! The imported registry text holds only the new objects, plus any existing ones they need, such as a group that gains
+//! a resource.
 
 use clusreg::{Batch, Value, ValueType, VecMap};
 use cluster_api::names::{find as find_name, fold, same};

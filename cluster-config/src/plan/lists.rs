@@ -1,4 +1,4 @@
-//! What objects that are here have to do with each other: groups in sets, dependencies, checkpoints.
+//! Relations between existing objects: set membership, dependencies, checkpoints.
 
 use clusreg::{Batch, Value, VecSet};
 use cluster_api::names::{find as find_name, same};

@@ -1,4 +1,4 @@
-//! Nodes that groups prefer, and nodes that may host resources.
+//! Preferred owners of groups and possible owners of resources.
 
 use clusreg::VecSet;
 use cluster_api::rpc::Kind;

@@ -1,4 +1,4 @@
-//! A cluster that does what a plan says, as the service has it done.
+//! A cluster that executes a plan the way the service does.
 
 use cluster_config::{Document, Plan, plan};
 use cluster_engine::call::Status;
