@@ -1,16 +1,17 @@
-//! The arbiter: when this node fights for the quorum device, and what follows from winning or losing (reference 7.4, 7.5).
+//! The arbiter: when this node contends for the quorum device, and what it does on winning or losing (reference 7.4,
+//! 7.5).
 //!
-//! It is level-triggered like everything else: each step asks whether this node *should* host the witness, and takes the
-//! next step towards that or away from it.
+//! It is level-triggered like everything else: each step asks whether this node *should* host the witness, and takes
+//! the next step towards that or away from it.
 //!
-//! 1. While there is quorum, the witness belongs to the owner of the quorum resource, once that is online there.
-//! 2. Where exactly the vote of the witness is missing, one node of the part fights for it: the owner of the quorum
-//!    resource if it is there, else the one with the lowest id. It waits a detection time first, so that it knows who is
-//!    there, and so that whoever has quorum can admit it.
-//! 3. `Arbitrate` of the quorum resource decides. When it returns 0, the driver raises the ownership epoch and copies the
+//! 1. While there is quorum, the owner of the quorum resource hosts the witness, once the resource is online there.
+//! 2. If a partition lacks only the witness's vote, one of its nodes arbitrates: the owner of the quorum resource if
+//!    present, otherwise the lowest id. It first waits one detection time, to learn which nodes are reachable and to
+//!    let a quorate partition admit it.
+//! 3. The quorum resource's `Arbitrate` decides. If it returns 0, the driver raises the ownership epoch and copies the
 //!    store, and the witness votes here.
-//! 4. Losing, by `QUORUM_RESOURCE_LOST`, by a failed check of the ownership, or because its vote would not help, ends it
-//!    at once. `Release` is called on what this node owns and does not need.
+//! 4. Hosting ends at once on `QUORUM_RESOURCE_LOST`, on a failed ownership check, or when the vote would not help.
+//!    `Release` is called on a device that this node owns but does not need.
 
 use crate::Guid;
 use crate::arbitration::Intent;

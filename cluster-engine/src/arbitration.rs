@@ -1,4 +1,4 @@
-//! Where the witness should be: what the situation asks of this node. The arbiter acts on it.
+//! Decides where the witness should be and what this node must do. The arbiter acts on it.
 
 use clusreg::VecSet;
 

@@ -1,4 +1,4 @@
-//! Which resources a node has to look at: in a large cluster, almost nothing that happens concerns almost all of them.
+//! Tracks which resources a node must re-examine: in a large cluster, most events affect very few.
 
 use crate::Guid;
 use crate::state::ClusterState;

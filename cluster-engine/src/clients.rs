@@ -1,8 +1,7 @@
-//! The clients of this node: what they ask for, and what they are told.
+//! Client requests to this node, and their responses.
 //!
-//! A change ends in one of three ways, and its client hears which: it is done, it was refused and has changed nothing, or
-//! nobody can say ([`NotDone`]). The last is left for a request that was on its way when its time was over or when this
-//! service ended.
+//! A change has one of three outcomes: done, refused with no effect, or unknown ([`NotDone`]). The last applies only to
+//! a request that was in flight when it timed out or this service stopped.
 
 use crate::engine::Engine;
 use crate::event::Effect;

@@ -1,19 +1,19 @@
-//! Cluster time as the leader stamps it on the entries of the log.
+//! Cluster time, which the leader stamps on log entries.
 //!
-//! Events are shown with it, and every delay is counted by it: it has to go on without a jump, whoever leads, and it has to be
-//! right. Clocks of nodes need not be.
+//! It dates events and measures every delay, so it must be continuous across leaders and correct even when node clocks
+//! are not.
 //!
-//! A node measures with a clock that never jumps. What the clock of its computer shows is another matter: that is set, and goes on
-//! while the computer sleeps, and the driver tells when it did (`Event::Clock`).
+//! A node measures time with a monotonic clock. Its wall clock can be set and keeps running while the computer sleeps;
+//! the driver reports such jumps (`Event::Clock`).
 //!
-//! 1. A leader goes on from the last stamp, or from its clock when that is later. So clocks that differ a little never turn
-//!    the order of events around.
-//! 2. Every heartbeat tells its sender's clock. What is more than a minute off the middle one of all clocks is wrong, be it the
-//!    leader's own clock or the last stamp of a leader before it. The leader goes by the middle one then.
-//! 3. So a stamp can lie more than a minute before the last one. That is a correction: whoever applies the entry takes the
-//!    difference off every time of the state, and a delay that is under way lasts as long as it should (`state::correction`).
-//! 4. Cluster time leaps forward when it was far behind, and what was due by then is due. An isolated node counts the time that its
-//!    groups have by itself, though, and nobody may start them sooner: as long as there is one, time does not leap.
+//! 1. A leader continues from the last stamp or from its clock, whichever is later, so small skew never reorders
+//!    events.
+//! 2. Every heartbeat carries its sender's clock. If the leader's clock or a previous leader's last stamp is more than
+//!    a minute from the median of all clocks, the leader uses the median.
+//! 3. A stamp can therefore be more than a minute before the previous one. This is a correction: applying the entry
+//!    subtracts the difference from every time in the state, so running delays keep their length (`state::correction`).
+//! 4. Cluster time jumps forward if it was far behind, and the deadlines it passes become due. It never does so while a
+//!    node is isolated: that node times its groups itself, and they must not start elsewhere early.
 
 use crate::Time;
 use crate::engine::Engine;

@@ -1,4 +1,4 @@
-//! What an engine is told when it is made.
+//! The initial configuration of an engine.
 
 use crate::replica::{Sabotage, VoterId};
 use crate::state::FunctionalLevel;

@@ -1,8 +1,8 @@
 //! A service that hangs (reference 07.2): `ClusSvcHangTimeout` and `HangRecoveryAction`.
 //!
-//! On a real node a driver watches whether the service still talks, and acts when it does not. Here nobody stands beside the
-//! service, so it finds out itself, when it goes on: so much time has passed since its last step. What it does then is the same:
-//! nothing (0), say so (1), or end (all others). Whoever watches over services starts it again.
+//! On a real node a driver watches the service and acts if it stops responding. There is no such watchdog here, so the
+//! service detects a hang when it resumes, from the time since its last step. The actions are the same: nothing (0),
+//! log (1), or exit (all others). Its supervisor restarts it.
 
 use crate::engine::Engine;
 use crate::event::Effect;

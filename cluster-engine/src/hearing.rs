@@ -1,18 +1,18 @@
-//! What other engines say, and whether their stores can be believed.
+//! Messages from other engines, and detection of rolled-back stores.
 //!
-//! A majority is worth something because stores keep their promises: the entries that they acknowledged, and for whom they
-//! voted. A store that was put back to an earlier state, from a backup or by a disk that forgot, has lost some of them, and
-//! with its vote a majority could be made that has never seen what was acknowledged. So stores are remembered:
+//! A majority is meaningful only if stores retain their acknowledged entries and their votes. A store that was rolled
+//! back, by a restore or by a disk that lost writes, could help form a majority that never saw an acknowledged entry.
+//! So nodes track each other's stores:
 //!
-//! 1. Each message says which life of a service speaks for which store, how far that store reached when this life began, and
-//!    how far it reaches now. What is committed and durable is never lost, nor is a term that was promised.
-//! 2. Every node remembers that of every other, in its own store: it is written along with whatever else is written.
-//! 3. A life that begins with less than an earlier life had is not believed: nothing that it says counts, and it is told so.
-//!    It ends everything and joins again with an empty store, under a new voter id.
-//! 4. A leader also knows what a follower acknowledged to it a moment ago. raft-rs believes such a follower to be as far as
-//!    it was, and would wait for it for ever.
+//! 1. Each message identifies the sender's incarnation and store, and gives the store's position both when the
+//!    incarnation started and now. Committed, durable entries and promised terms are never lost.
+//! 2. Every node persists this for every other node, piggybacked on other writes.
+//! 3. An incarnation that starts behind an earlier one is not trusted: its messages are ignored and it is notified. It
+//!    terminates everything and rejoins with an empty store and a new voter id.
+//! 4. A leader also knows what a follower recently acknowledged. raft-rs assumes that the follower still has those
+//!    entries, and would wait for it forever.
 //!
-//! Nodes that all start at once have nothing to wait for: whoever kept its store is believed at its first word.
+//! Nodes that all start at once need not wait: an intact store is trusted from its first message.
 
 use clusreg::VecMap;
 

@@ -1,4 +1,4 @@
-//! Names that only engines know: requests and lines of descent.
+//! Ids internal to engines: requests and lineages.
 
 use std::fmt;
 

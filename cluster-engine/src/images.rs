@@ -1,8 +1,7 @@
-//! Images of the whole state: what stands in a store in place of the log up to there, and what fills a newcomer.
+//! Snapshot images of the whole state: they replace a log prefix in a store and initialize new nodes.
 //!
-//! Writing down everything takes a while when the registry is big, and nothing may hold up heartbeats. So the engine hands
-//! out the state as it is ([`Effect::Image`]), which costs nothing, and goes on; the caller writes it down beside and hands
-//! back the bytes.
+//! Serializing a large registry takes time and must not delay heartbeats. So the engine hands out the current state
+//! ([`Effect::Image`]), which is free, and continues; the caller serializes it in the background and returns the bytes.
 
 use bytes::Bytes;
 

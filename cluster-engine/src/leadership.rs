@@ -1,7 +1,7 @@
-//! Leadership: by which voter this node leads, when it does.
+//! Leadership: the voter through which this node leads, if any.
 //!
-//! That is its own voter as a rule. It is the witness that it hosts when the disk alone has a vote, and for a moment when
-//! only the witness had the newest log: then the witness wins the election and hands over to its host's own voter.
+//! Normally this is its own voter. It is the hosted witness under disk-only quorum, and briefly when only the witness
+//! has the newest log: the witness then wins the election and transfers leadership to its host's voter.
 
 use crate::engine::Engine;
 use crate::replica::Replica;

@@ -1,9 +1,8 @@
-//! Who was heard when, and what that proves: contact with a majority, leases, the past of earlier leaders.
+//! What heartbeats prove: contact with a majority, leases, and earlier leaders' last contact.
 //!
-//! The arithmetic of one node's heartbeats is in `membership`; here it meets the set of voters. A voter is a node, or the
-//! witness: the witness acknowledges through the heartbeats of whoever hosts it, as of the last time at which the
-//! ownership of its device was found to be that node's. So a host that has lost the device earns no lease by it, whether or
-//! not it knows (docs/witness.md R5).
+//! This applies the per-node heartbeat arithmetic of `membership` to the voter set. A voter is a node or the witness.
+//! The witness acknowledges through its host's heartbeats, as of the host's last successful ownership check. So a host
+//! that has lost the device gains no lease from it, even if unaware of the loss (docs/witness.md R5).
 
 use clusreg::{SharedMap, VecMap, VecSet};
 

@@ -1,8 +1,9 @@
 //! The heart of Wolfden: one node of a failover cluster as a pure state machine.
 //!
 //! [`Engine::step`] takes one [`Event`] and the time, and returns a list of [`Effect`]s. There is no clock, socket,
-//! thread, file, log or dice inside; the same events at the same times give the same effects. Three things drive it: the
-//! Cluster service (real processes, real time), the simulator (virtual time, seeds, faults), and the dashboard's what-if.
+//! thread, file, log or randomness inside; the same events at the same times give the same effects. Three things drive
+//! it: the Cluster service (real processes, real time), the simulator (virtual time, seeds, faults), and the
+//! dashboard's what-if.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -10,24 +11,24 @@
 //! | [`quorum`] | the arithmetic of votes: how many are needed, who keeps quorum, how votes follow the membership |
 //! | [`replica`] | raft: how they agree |
 //! | [`membership`] | heartbeats, leases, and when a silent node is certain to have stopped everything |
-//! | `executor`, `attention` | makes true on this node what the state asks of it, and looks only where something changed |
-//! | `participation` | this node's own standing: lease, start, leaving |
+//! | `executor`, `attention` | reconciling this node with the state, only where it changed |
+//! | `participation` | this node's own status: lease, start, leaving |
 //! | `leader` | what only the leader does |
 //! | `monitors` | the loss of a Resource Monitor |
-//! | `voters` | how the leader moves votes towards what the quorum rules want |
-//! | `leadership` | by which voter this node leads |
-//! | `cluster_time` | what entries are stamped with |
-//! | `lease` | who was heard when, and what that proves |
-//! | `wires` | members that do not hear each other |
-//! | `links` | the ways to other nodes where there are several networks |
+//! | `voters` | how the leader adjusts votes to the quorum rules |
+//! | `leadership` | through which voter this node leads |
+//! | `cluster_time` | entry timestamps |
+//! | `lease` | majority contact and leases |
+//! | `wires` | members that cannot reach each other |
+//! | `links` | routes to other nodes over several networks |
 //! | `arbitration` | where the witness should be |
-//! | `arbiter` | how this node fights for the quorum device, and what follows |
+//! | `arbiter` | arbitrating for the quorum device |
 //! | `witness` | the witness voter while this node hosts it |
-//! | `hearing` | what other engines say, and whether their stores can be believed |
+//! | `hearing` | peer messages, and detection of rolled-back stores |
 //! | `lineage` | force quorum, prevent quorum, and what they mean for others |
-//! | `clients`, `requests` | changes that clients of this node ask for, until their outcome is known |
-//! | `reads` | reads that see everything that was done before them |
-//! | `images` | the whole state as bytes, for the store and for newcomers |
+//! | `clients`, `requests` | client requests to this node, until their outcome is known |
+//! | `reads` | linearizable reads |
+//! | `images` | snapshots, for the store and for new nodes |
 
 #![forbid(unsafe_code)]
 

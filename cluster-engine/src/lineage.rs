@@ -1,11 +1,12 @@
 //! Force quorum and prevent quorum (reference 7.6, docs/witness.md).
 //!
-//! A node that was started with force quorum begins a new *line of descent*: its store is authoritative, and a number that
-//! every message carries is higher from then on. Whoever hears a lower number refuses what was said and answers with its
-//! own; whoever hears a higher one belongs to a past that was forced out (event 5396): it terminates everything, puts its
-//! store aside, and joins again with an empty one. Without the number, restarted old stores make a second majority.
+//! A node started with force quorum begins a new *lineage*: its store is authoritative, and it raises a number that
+//! every message carries. A node that receives a lower number rejects the message and replies with its own. One that
+//! receives a higher number has been superseded (event 5396): it terminates everything, sets its store aside, and
+//! rejoins with an empty one. Without the number, restarted old stores could form a second majority.
 //!
-//! A node that was started with prevent quorum joins and does not form: it neither votes nor leads until it is a member.
+//! A node started with prevent quorum can join a cluster but not form one: it neither votes nor leads until it is a
+//! member.
 
 use crate::engine::Engine;
 use crate::event::{Effect, PeerMessage};

@@ -1,13 +1,13 @@
-//! The ways to other nodes where a cluster has several networks: which of them a message takes, and which are lost.
+//! Links to other nodes in a cluster with several networks: which one a message takes, and which are lost.
 //!
-//! 1. Heartbeats, and what keeps the replicas together, go over every network that the nodes use; short entries of the log are
-//!    part of it. So neither a lease nor a leader is lost as long as one network holds.
-//! 2. Everything else goes over the first one that works. A way works while the heartbeats come over it that come over others,
-//!    at both ends: each node says with its heartbeats whom it misses where.
-//! 3. A way on which nothing came for the detection time, while the node is heard elsewhere, is lost. The leader, which hears
-//!    of all of them, makes that part of the state (`state/links`).
+//! 1. Heartbeats and replica control traffic, including short log entries, use every network the nodes use. So neither
+//!    a lease nor a leader is lost while one network works.
+//! 2. Everything else uses the first working link. A link works while both ends receive on it the heartbeats they
+//!    receive on others; each node's heartbeats list the peers missing on each network.
+//! 3. A link is lost if it is silent for the detection time while the node is reachable elsewhere. The leader learns of
+//!    all such losses and records them in the state (`state/links`).
 //!
-//! With one network there is nothing to choose, and none of this happens.
+//! None of this applies with a single network.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};

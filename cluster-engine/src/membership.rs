@@ -1,26 +1,26 @@
-//! Membership: who is heard, who holds a lease, who may be declared down, and when its groups may move.
+//! Membership: which nodes are reachable, hold a lease or may be declared down, and when their groups may move.
 //!
-//! Every node sends every other a heartbeat each SameSubnetDelay. The leader sends its own with those of the log, far more
-//! often, and is answered at once: so everybody's lease is nearly fresh when the leader dies, and the next one has time to
-//! be elected. It declares a node down when it has heard nothing of it for the *detection* time, SameSubnetDelay times
-//! SameSubnetThreshold (reference 7.2).
+//! Every node sends every other a heartbeat each SameSubnetDelay. The leader sends its own with the log's heartbeats,
+//! far more often, and gets an immediate response. So all leases are nearly fresh when the leader dies, leaving time
+//! for an election. The leader declares a node down once it has been silent for the *detection* time, SameSubnetDelay
+//! times SameSubnetThreshold (reference 7.2).
 //!
-//! Resources of a node may only run while it holds a **lease**: proof that a majority of voters obeyed its leader not
-//! longer than T1 ago. Their groups are started elsewhere T2 > T1 after the last moment at which such a proof can have been
-//! given. So the same group never runs twice, whatever the network does, as long as clocks run at about the same rate:
+//! A node's resources may run only while it holds a **lease**: proof that a majority of voters followed its leader at
+//! most T1 ago. Their groups start elsewhere T2 > T1 after the last moment such a proof could have been issued. So a
+//! group never runs twice, whatever the network does, provided clocks run at about the same rate:
 //!
-//! 1. A heartbeat carries the time by which its sender measures. The answer echoes it, so every span is measured on one clock.
-//! 2. An answer to the leader, in the leader's term, is an *acknowledgement*. The leader's **contact** is the latest own
-//!    time that a majority (itself included) has acknowledged. Its own lease ends at contact + T1.
-//! 3. The leader tells each node the age of its contact. The node's lease ends at (own time that was echoed) - age + T1.
-//!    The echoed time lies before the moment the age was measured, so this never ends later than the leader's own.
-//! 4. A new leader cannot know what the former one granted. But nothing was granted after a majority stopped acknowledging
-//!    it, so each node also says how old the newest heartbeat of an earlier leader is that it acknowledged. Of a majority of those the newest is the
-//!    latest possible contact of the past.
-//! 5. A lease alone does not make the state fresh. A node that had none for a while may have been declared down meanwhile
-//!    in entries that it has not seen. So a grant names the leader's commit index, and after a lapse nothing is started
-//!    before that index is applied. The leader grants nothing before it has committed an entry of its own term.
-//! 6. A silent node is therefore certain to have stopped everything at max(past contact, last heard) + T1. The leader
+//! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is measured on one clock.
+//! 2. A response to the leader, in the leader's term, is an *acknowledgement*. The leader's **contact** is its latest
+//!    timestamp that a majority (itself included) has acknowledged. Its own lease ends at contact + T1.
+//! 3. The leader sends each node the age of its contact. The node's lease ends at (its echoed timestamp) - age + T1.
+//!    That timestamp precedes the measurement of the age, so this lease never outlasts the leader's.
+//! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a majority stopped
+//!    acknowledging it. So each node also reports the age of the last heartbeat it acknowledged from an earlier leader.
+//!    The newest among a majority is the latest possible past contact.
+//! 5. A lease alone does not make the state current. A node whose lease lapsed may have been declared down in entries
+//!    it has not seen. So a grant carries the leader's commit index, and after a lapse nothing starts until that index
+//!    is applied. The leader grants nothing until it has committed an entry in its own term.
+//! 6. A silent node is therefore certain to have stopped everything by max(past contact, last heard) + T1. The leader
 //!    waits for T2.
 
 use clusreg::VecMap;

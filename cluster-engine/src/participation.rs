@@ -1,9 +1,9 @@
-//! A node's standing in the cluster: does it hold a lease, is it a member, is it leaving?
+//! A node's status in the cluster: does it hold a lease, is it a member, is it leaving?
 //!
-//! When the lease runs out the node terminates everything of its own accord and says event 1177. When it is back it first
-//! reports what it did ([`Command::ResourcesLost`], or a fresh [`Command::NodeStarted`] when it was declared down
-//! meanwhile), waits until that is part of the state, and only then starts anything again. So the state never believes
-//! that something runs which was terminated, and nothing is started twice.
+//! When the lease expires, the node terminates everything and raises event 1177. On recovery it first reports what it
+//! did ([`Command::ResourcesLost`], or a fresh [`Command::NodeStarted`] when it was declared down meanwhile), waits
+//! until that is part of the state, and only then starts anything again. So the state never shows a terminated resource
+//! as running, and nothing is started twice.
 
 use crate::call::MonitorKey;
 use crate::engine::Engine;

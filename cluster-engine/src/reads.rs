@@ -1,14 +1,13 @@
-//! Reads that see everything that was done before they were asked for.
+//! Linearizable reads: they see every change completed before the request.
 //!
-//! What a node knows may be behind what the others have agreed on, and a node that was cut off a moment ago cannot tell. So
-//! a node that reads for a client first asks the leader how far the log is committed. The leader answers when a majority has
-//! confirmed, after the question, that it still leads. When this node has applied everything up to there, its state is at
-//! least as new as the question, whoever made the changes, and at whichever node.
+//! A node's state may be stale, and a node that was just cut off cannot tell. So before serving a read, it asks the
+//! leader for the commit index. The leader responds once a majority has confirmed, after the request, that it still
+//! leads. When the node has applied that index, its state includes every earlier change, made through any node.
 //!
-//! 1. One question is under way at a time and speaks for everybody who came before it was asked. A lost one is asked again.
-//! 2. A node without a lease has no leader to ask: its readers hear at once that what it knows may be old.
-//! 3. Where the leader leads by the witness that it hosts, the witness alone may have confirmed. Then the device must have
-//!    been found to be still its own after the question, or another node may lead by it already (docs/witness.md R5).
+//! 1. One request is in flight at a time and covers all reads that arrived before it was sent. It is retried if lost.
+//! 2. A node without a lease has no leader to ask, and reports at once that its state may be stale.
+//! 3. If the leader leads through its hosted witness, the witness may be the only voter to confirm. Device ownership
+//!    must then be verified after the request, or another node may already lead through it (docs/witness.md R5).
 
 use clusreg::VecMap;
 

@@ -1,8 +1,8 @@
-//! Requests of this node that wait for their outcome, and the leader's queue of everybody's proposals.
+//! This node's outstanding requests, and the leader's queue of proposals from all nodes.
 //!
-//! A request is sent to whoever leads, again and again, until this node applies an entry that carries it. The replicated
-//! state machine makes sure that it takes effect once. So a lost message, a new leader, a crash of the leader cost time,
-//! never an answer.
+//! A request is resent to the current leader until this node applies an entry that carries it. The replicated state
+//! machine ensures that it takes effect once. So a lost message, leader change or leader crash delays the response but
+//! never loses it.
 
 use std::collections::BTreeMap;
 

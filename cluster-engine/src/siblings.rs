@@ -1,9 +1,8 @@
-//! Replicas in one process have the same states: an entry is applied once, and the others take the result. Only the simulator has
-//! several replicas in a process, and without this most of its time and memory would go into copies of what is equal.
+//! Replicas in one process share states: one applies an entry and the others reuse the result. Only the simulator runs
+//! several replicas per process, and would otherwise spend most of its time and memory on identical copies.
 //!
-//! The rule that makes it sound is that of the replicated state machine: the same state and entry give the same next state. It is
-//! still put to the test: in small clusters each replica applies every [`CHECKED`]th entry itself, and goes on with the common state
-//! only when its own is equal.
+//! This is sound because the state machine is deterministic. It is still verified: in small clusters each replica
+//! applies every [`CHECKED`]th entry itself, and continues with the shared state only if its own is equal.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,5 +1,5 @@
-//! Ticks: the time of the replica. Elections and heartbeats are counted in them, and an engine that has nothing to do sleeps through
-//! those that change nothing.
+//! Ticks: the replica's unit of time for elections and heartbeats. An idle engine sleeps through ticks that change
+//! nothing.
 
 use crate::Millis;
 use crate::engine::Engine;

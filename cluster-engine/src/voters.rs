@@ -1,9 +1,9 @@
-//! How the leader moves votes: towards what the rules of [`quorum`](crate::quorum) want, one voter at a time.
+//! How the leader adjusts votes to the rules of [`quorum`](crate::quorum), one voter at a time.
 //!
 //! The set of voters of the log *is* the set of votes in force. Each step the leader works out the target from the
-//! configured votes, the membership and the witness, and proposes one change: a newcomer becomes a learner, a learner that
-//! has caught up gets its vote, a vote is taken, a store that is gone is removed. While quorum is forced, only the node that
-//! forced it votes.
+//! configured votes, the membership and the witness, and proposes one change: a newcomer becomes a learner, a learner
+//! that has caught up gets its vote, a vote is revoked, a store that is gone is removed. While quorum is forced, only
+//! the node that forced it votes.
 
 use clusreg::VecSet;
 

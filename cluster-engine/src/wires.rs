@@ -1,8 +1,10 @@
-//! The wires between members (reference 06). Leases go by the contact with the leader, so a cluster lives on when two of its members do
-//! not hear each other. Each of the two says so, because the next failure may find them without a leader between them.
+//! Connectivity between members (reference 06). Leases depend on contact with the leader, so a cluster survives when
+//! two members cannot reach each other. Both report it, because the next failure may leave them without a common
+//! leader.
 //!
-//! 1. A member that the leader hears, and that this node has not heard for a while: the network is partitioned (event 1129).
-//! 2. It is heard again, or was silent for so long that it was nearly removed: communication is back (event 1592).
+//! 1. A member reaches the leader but has not reached this node for a while: the network is partitioned (event 1129).
+//! 2. It is reachable again, or returns from a silence that nearly got it removed: communication is restored (event
+//!    1592).
 
 use clusreg::VecSet;
 

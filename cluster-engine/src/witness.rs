@@ -2,11 +2,11 @@
 //!
 //! It is a replica like the node's own, with a store on the quorum device. Everything that it promises waits for the
 //! device: writes go out as [`Effect::WitnessPersist`], messages as [`Effect::WitnessSend`], and the driver checks the
-//! ownership after each flush and before each message (docs/witness.md R2, R3). Messages to it that begin on this node
-//! come in at once.
+//! ownership after each flush and before each message (docs/witness.md R2, R3). Messages to it from this node are
+//! delivered at once.
 //!
-//! A disk witness keeps a full copy and can lead. A file share witness keeps its vote and positions and never leads: what
-//! it writes is stripped of all content here.
+//! A disk witness keeps a full copy and can lead. A file share witness keeps its vote and positions and never leads:
+//! what it writes is stripped of all content here.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! Dependency expressions: what is read, how it is written again, what is refused (reference 03.1, 03.4).
+//! Dependency expressions: parsing, formatting and errors (reference 03.1, 03.4).
 
 use clusreg::VecMap;
 use cluster_engine::state::dependency::{Expression, check_shape};

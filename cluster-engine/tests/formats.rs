@@ -1,8 +1,8 @@
-//! What stands in logs and stores and goes from node to node, compared with every released functional level.
+//! Log, store and wire formats, compared with every released functional level.
 //!
-//! The bytes have no names in them. So what a level has stays as it is for ever: a variant keeps its place and its fields, a struct its
-//! fields. What is new is appended to an enum, and belongs to a new level. The formats of the newest level are written with
-//! UPDATE_EXPECT=1, as long as no release has it.
+//! The encoding is positional, so a level's formats are frozen: a variant keeps its index and fields, a struct its
+//! fields. Additions are appended to an enum and belong to a new level. UPDATE_EXPECT=1 rewrites the newest level's
+//! formats until it is released.
 
 use std::path::PathBuf;
 

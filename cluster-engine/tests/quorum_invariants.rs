@@ -1,9 +1,9 @@
-//! Never two clusters: every state that failures, splits, returns and single steps of votes can lead to is visited, and in
-//! each of them no two parts without a common member may both keep quorum.
+//! No split brain: in every state reachable by failures, splits, rejoins and single vote changes, no two disjoint
+//! partitions may both keep quorum.
 //!
-//! Every node, and the witness, remembers the votes it agreed on last, so a node that was away brings an old
-//! configuration along. A part acts on the newest one that a member of it knows. It does not need to be everybody who
-//! learns of a step: any part that has more than half of the votes of before is enough.
+//! Each node and the witness remember the votes they last agreed on, so a returning node brings an old configuration. A
+//! partition acts on the newest one known to any member. A change need not reach everyone: any majority of the previous
+//! votes is enough.
 
 use crate::quorum_votes;
 

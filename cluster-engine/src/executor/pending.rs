@@ -1,7 +1,7 @@
-//! Pending states are told when they last.
+//! Pending states are reported only if they last.
 //!
-//! Most resources start and stop within milliseconds. An entry of the log for "Online Pending" would cost every node a write, and be
-//! out of date before anybody can read it. So such a report waits for a moment, and what follows takes its place.
+//! Most resources start and stop within milliseconds. A log entry for "Online Pending" would cost every node a write
+//! and be stale before anyone read it. The report is therefore held briefly, and a later one supersedes it.
 
 use super::Executor;
 use crate::state::Command;

@@ -1,7 +1,7 @@
-//! The votes in sentences: who has one and why not, how many are needed, and what the next failure would do.
+//! Explains the votes in prose: who has one or why not, how many are needed, and what the next failure would do.
 //!
-//! The sentences are computed by playing each failure through the rules, never by a rule of thumb of their own; so they
-//! say what the cluster would do.
+//! The text comes from running each failure through the rules, never from separate heuristics, so it matches what the
+//! cluster would do.
 
 use clusreg::{VecMap, VecSet};
 

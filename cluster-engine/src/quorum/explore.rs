@@ -1,9 +1,8 @@
-//! Every failure a small cluster can meet, counted: what `cluster quorum explore` shows.
+//! Enumerates every failure of a small cluster, for `cluster quorum explore`.
 //!
-//! Three questions, each answered by trying every case from a cluster that is whole: what if voters fail one after the
-//! other, with the votes moved in between; what if several fail at the same moment; what if the network splits the nodes
-//! in two. Nothing comes back in the meantime. Whoever is left gets the witness if that has not failed: with nobody else
-//! there the arbitration has one contender.
+//! Three cases are explored exhaustively from a healthy cluster: voters fail in sequence, with votes adjusted in
+//! between; several fail at once; the network splits the nodes in two. Nothing recovers in the meantime. The survivors
+//! get the witness unless it has failed, since arbitration is uncontested.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};

@@ -1,23 +1,22 @@
 //! The arithmetic of quorum: who votes, how many votes are needed, and what a failure leaves behind (reference 07).
 //!
-//! A failover cluster may run in one place only. So a part of it goes on only while it holds strictly more than half of
-//! the votes of the last configuration that was agreed on, because two parts cannot both hold more than half of the same
-//! votes. Everything here follows from that sentence. It is plain arithmetic on values: no time, no messages, no
-//! memory. Each function gives the same answer on every replica.
+//! A failover cluster may run in only one place. A partition therefore continues only while it holds a strict majority
+//! of the votes in the last agreed configuration, which two partitions cannot both do. Everything here follows from
+//! that rule. It is pure arithmetic, with no time, messages or state, and gives the same results on every replica.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `model` | the quorum models and [`Votes`]: the configuration that was agreed on last |
+//! | `model` | the quorum models and [`Votes`]: the last agreed configuration |
 //! | `rules` | how many votes are needed, who keeps quorum, and how votes move with the membership |
-//! | `explain` | the same in sentences, for people |
-//! | `explore` | every failure a small cluster can meet, counted: a table of survivors |
+//! | `explain` | the same in prose |
+//! | `explore` | every failure of a small cluster: a table of survivors |
 //!
-//! A membership change goes through these in order. Whoever is left asks [`standing`]; a part that [`Standing::Keeps`]
-//! quorum computes its target with [`rebalance`] (or [`leave`], for a node that says goodbye) and goes there one vote at
-//! a time with [`next_change`] and [`Votes::after`], each change an entry of the replicated log.
+//! A membership change goes through these in order. The survivors call [`standing`]; a partition that
+//! [`Standing::Keeps`] quorum computes its target with [`rebalance`] (or [`leave`], for a graceful departure) and goes
+//! there one vote at a time with [`next_change`] and [`Votes::after`], each change an entry of the replicated log.
 //!
 //! Deliberately absent: forced quorum, which sets these rules aside on purpose (reference 7.6); the site rule of later
-//! versions; and arbitration itself, which takes time and belongs to whoever owns the clock.
+//! versions; and arbitration itself, which takes time and belongs to code with a clock.
 
 mod explain;
 mod explore;

@@ -1,7 +1,7 @@
-//! The quorum models, and the votes as they were agreed on last.
+//! The quorum models, and the last agreed votes.
 //!
-//! A model says who may vote at all: the nodes, the nodes and a witness, or a disk alone. [`Votes`] says who does vote at
-//! the moment. The two differ as soon as votes follow the membership (dynamic quorum): a node has the vote that an
+//! A model says who may vote at all: the nodes, the nodes and a witness, or a disk alone. [`Votes`] says who does vote
+//! now. The two differ as soon as votes follow the membership (dynamic quorum): a node has the vote that an
 //! administrator gave it (`NodeWeight`), and it is in force only while the cluster lets it count (`DynamicWeight`).
 
 use std::fmt;

@@ -1,8 +1,8 @@
 //! The rules: how many votes are needed, who keeps quorum, and how votes move when the membership does.
 //!
-//! With dynamic quorum the cluster takes the vote of a node that has left and gives it back on return, and it keeps the
-//! number of votes odd, so that every split into two leaves one side with more than half. That is how a cluster can
-//! shrink to its last node, one failure at a time. It does not help when more than half of the votes go at once.
+//! With dynamic quorum the cluster removes a departed node's vote and restores it on return, and it keeps the number of
+//! votes odd, so that every split into two leaves one side with more than half. That is how a cluster can shrink to its
+//! last node, one failure at a time. It does not help when half or more of the votes are lost at once.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
-//! Our entries and snapshots in the shape raft-rs works on, and back.
+//! Converts our entries and snapshots to and from raft-rs types.
 //!
-//! A change of the voters travels as our own bytes in `Entry.context`; raft-rs's protobuf form of it is built only where
-//! this replica proposes it, so no protobuf that came from outside is ever parsed.
+//! A change of the voters travels as our own bytes in `Entry.context`; raft-rs's protobuf form of it is built only
+//! where this replica proposes it, so no protobuf that came from outside is ever parsed.
 
 use raft::eraftpb::{self, ConfChangeType, EntryType};
 

@@ -1,6 +1,6 @@
-//! The replica: its state, how it starts, what it is told (ticks, messages, durable writes), and what it can be asked.
+//! The replica: its state, startup, inputs (ticks, messages, durable writes) and queries.
 //!
-//! The rest of it stands in `ready.rs` (turning raft-rs's readies into outs) and `requests.rs` (proposals, reads, changes).
+//! The rest is in `ready.rs` (turning raft-rs's readies into outputs) and `requests.rs` (proposals, reads, changes).
 
 use std::fmt;
 

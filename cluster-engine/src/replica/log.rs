@@ -1,7 +1,7 @@
-//! The log as raft-rs reads it: in memory, always as new as the newest write handed out.
+//! The log as raft-rs reads it: in memory, always current with the last write issued.
 //!
-//! It is the store's content plus a tail of older entries that the store has already compacted, so that a follower that
-//! is a little slow gets entries and not the whole state. raft-rs owns it and reaches it through its `Storage` trait.
+//! It is the store's content plus a tail of older entries that the store has already compacted, so that a slightly
+//! lagging follower gets entries rather than a snapshot. raft-rs owns it and reaches it through its `Storage` trait.
 
 use std::collections::VecDeque;
 

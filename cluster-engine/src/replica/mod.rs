@@ -1,16 +1,16 @@
-//! One replica of what the nodes agree on: raft-rs, wrapped into a pure state machine.
+//! One replica of the cluster state: raft-rs, wrapped into a pure state machine.
 //!
-//! The engine hands a [`Replica`] ticks, messages, proposals and the news that a write is durable; after each of these it
+//! The engine hands a [`Replica`] ticks, messages, proposals and durability confirmations; after each of these it
 //! drains a list of [`Out`]: batches to make durable, messages to send, committed entries to apply. There is no clock,
-//! thread, disk or dice inside, and the same calls in the same order give the same outs, byte for byte.
+//! thread, disk or randomness inside, and the same calls in the same order give the same outputs, byte for byte.
 //!
-//! raft-rs is a sharp tool. docs/raft.md lists nine rules without which it loses writes or leaders in this design; each
-//! is kept here and named where it is kept:
+//! docs/raft.md lists nine rules without which raft-rs loses writes or leaders in this design; each is cited where it
+//! is enforced:
 //!
-//! | rule | kept in |
+//! | rule | enforced in |
 //! |---|---|
 //! | 1 a leader's messages wait until its term and vote are durable | `ready.rs`, `hold_until` |
-//! | 2 a leader that is no voter serves nothing and resigns | `core.rs`, `resign`; `requests.rs` |
+//! | 2 a leader that is not a voter serves nothing and resigns | `core.rs`, `resign`; `requests.rs` |
 //! | 3 equal priorities; the witness waits longer instead | `config.rs`, `patience_ticks` |
 //! | 4 nothing is stepped while an installed snapshot is not durable | `core.rs`, `is_installing` |
 //! | 5 readies without writes cost no write but keep their place | `ready.rs`, `riding` |
@@ -22,8 +22,8 @@
 //! One more was found here: a replica does not stand for election while entries of its log are not durable, because a
 //! sole voter would become leader on the spot and raft-rs asserts that a new leader's log is persisted.
 //!
-//! Deliberately absent: joint changes of several voters at once (changes go one step at a time), lease reads (they would
-//! trust clocks), and forwarding of proposals (the engine forwards commands with its own messages).
+//! Deliberately absent: joint changes of several voters at once (changes go one step at a time), lease reads (they
+//! would trust clocks), and forwarding of proposals (the engine forwards commands with its own messages).
 
 mod config;
 mod convert;

@@ -1,4 +1,4 @@
-//! What a replica says to its caller: things to do ([`Out`]), and refusals of what was asked ([`Refused`]).
+//! A replica's outputs: actions for the caller ([`Out`]) and refused requests ([`Refused`]).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,9 @@
-//! From raft-rs's readies to outs: what may go at once, what waits for the disk, and in which order.
+//! Turns raft-rs readies into outputs: what goes at once, what waits for the disk, and in what order.
 //!
-//! raft-rs hands out its work in numbered *readies*. Each ready that writes becomes one batch, `Persist { n }`; each that
-//! does not rides along with the batch before it. Three things wait for a batch: the messages of a follower or candidate
-//! (they promise what the batch holds), the messages of a leader whose term or vote is not durable yet, and the new
-//! state of an installed snapshot.
+//! raft-rs hands out its work in numbered *readies*. Each ready that writes becomes one batch, `Persist { n }`; each
+//! that does not is attached to the previous batch. Three things wait for a batch: the messages of a follower or
+//! candidate (they promise what the batch holds), the messages of a leader whose term or vote is not durable yet, and
+//! the new state of an installed snapshot.
 
 use raft::eraftpb::{Entry, Message};
 use raft::{Ready, StateRole};

@@ -1,5 +1,5 @@
-//! What the caller asks of a replica: proposals, reads, changes of the voters, hand-over, snapshots. Each is checked
-//! first, because raft-rs answers much of what it cannot do with silence.
+//! Requests to a replica: proposals, reads, voter changes, leadership transfer, snapshots. Each is validated first,
+//! because raft-rs silently ignores much of what it cannot do.
 
 use raft::ProgressState;
 

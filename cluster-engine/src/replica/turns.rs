@@ -1,14 +1,13 @@
-//! Who stands for election when its leader has fallen silent, and when.
+//! Election order and timing after the leader goes silent.
 //!
-//! Two voters that stand at the same moment split the votes, and nobody leads until they try again; meanwhile the leases of
-//! a majority that is well run out. So each voter has a *turn* of its own, and the turns are so far apart that one election
-//! is over before the next voter stands:
+//! Two simultaneous candidates split the vote, leaving no leader until they retry; meanwhile the leases of a healthy
+//! majority expire. So each voter has its own *turn*, spaced so that one election ends before the next begins:
 //!
-//! 1. The voters stand in a circle, in the order of their ids. The first turn belongs to the one after the leader that was
-//!    lost; everybody who heard that leader knows it, and so all agree. Where a term had no leader, the circle begins
-//!    anywhere, as seed and term say: whoever cannot win is not always the first.
-//! 2. Between two turns lie [`ReplicaConfig::turn_ticks`]. Where elections take longer than that, because wires or disks are
-//!    slow, votes are split after all; each term without a leader doubles the distance, up to [`MOST_DOUBLED`] times.
+//! 1. The voters form a ring in id order. The first turn goes to the one after the lost leader, so all who knew that
+//!    leader agree. After a leaderless term, the seed and term pick the starting point, so a voter that cannot win is
+//!    not always first.
+//! 2. Turns are [`ReplicaConfig::turn_ticks`] apart. If slow networks or disks make elections take longer, votes still
+//!    split; each leaderless term doubles the spacing, up to [`MOST_DOUBLED`] times.
 
 use clusreg::VecSet;
 

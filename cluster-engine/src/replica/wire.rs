@@ -1,8 +1,8 @@
-//! What replicas say to each other, and the filter in front of it.
+//! Messages between replicas, and their validation.
 //!
-//! raft-rs trusts its peers: a message that contradicts the log makes it panic. So the replica takes only messages of
-//! our own shape (no protobuf from outside is ever parsed), only of the nine kinds that travel, and only with numbers
-//! that a sound peer could have sent (docs/raft.md section 4, "Wire").
+//! raft-rs trusts its peers: a message that contradicts the log makes it panic. So the replica accepts only messages in
+//! our own format (no protobuf from outside is ever parsed), only of the nine kinds that peers exchange, and only with
+//! numbers that a correct peer could have sent (docs/raft.md section 4, "Wire").
 
 use raft::eraftpb::{self, MessageType};
 use serde::{Deserialize, Serialize};

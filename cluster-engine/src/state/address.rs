@@ -1,7 +1,8 @@
-//! An address comes online only where its network is (reference 09): on a node with an interface there that has not failed.
+//! An address comes online only where its network is (reference 09): on a node with an interface there that has not
+//! failed.
 //!
-//! When the interface fails, the address fails too, and its group goes to a node that is heard there. Nothing of this concerns a
-//! cluster with one network, nor an address that belongs to none.
+//! If the interface fails, so does the address, and its group moves to a node reachable on that network. This does not
+//! apply to a single-network cluster or to an address outside all networks.
 
 use super::effects::Effects;
 use super::links::InterfaceState;

@@ -1,12 +1,13 @@
-//! Which groups keep away from each other, and which stay together (reference 02.6, `Choice of the target node`).
+//! Group affinity and anti-affinity (reference 02.6, `Choice of the target node`).
 //!
 //! 1. Groups with a common entry in `AntiAffinityClassNames` avoid each other's nodes.
-//! 2. An affinity rule keeps its groups on different nodes or in different fault domains, or on one node or in one domain.
-//! 3. In an availability set groups with different `FaultDomain` numbers avoid each other's fault domains, those with different
-//!    `UpdateDomain` numbers each other's nodes.
+//! 2. An affinity rule keeps its groups on different nodes or in different fault domains, or on one node or in one
+//!    domain.
+//! 3. In an availability set groups with different `FaultDomain` numbers avoid each other's fault domains, those with
+//!    different `UpdateDomain` numbers each other's nodes.
 //!
-//! These are wishes: a group rather runs beside another one than not at all. With ClusterEnforcedAntiAffinity 1 those that keep
-//! groups apart are commands, and a group stays offline on a node where one of its kind runs.
+//! These are preferences: a group shares a node rather than not run at all. With ClusterEnforcedAntiAffinity 1,
+//! anti-affinity is mandatory, and a group stays offline on a node that runs a conflicting group.
 
 use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind};

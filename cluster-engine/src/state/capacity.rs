@@ -1,16 +1,17 @@
-//! Memory: what nodes have, what groups need, and who goes without (reference 02.7, Preemption).
+//! Memory: node capacity, group demand and shortages (reference 02.7, Preemption).
 //!
-//! It counts only where it is declared: private property `Memory` of a node, and `StartMemory` of a resource, as a virtual machine
-//! has it, both in MB. `RootMemoryReserved` of each node is nobody's. Then:
+//! It counts only where it is declared: private property `Memory` of a node, and `StartMemory` of a resource, as on a
+//! virtual machine, both in MB. `RootMemoryReserved` of each node is unavailable to groups. Then:
 //!
 //! 1. A group goes to a node that has room for it.
-//! 2. Where there is none, it takes the place of groups of lower priority: they go offline (event 1251) and come back when there is
-//!    room. MinimumPreemptorPriority says who may do that, MinimumNeverPreemptPriority to whom it is not done.
+//! 2. If there is none, it preempts lower-priority groups: they go offline (event 1251) and come back when there is
+//!    room. MinimumPreemptorPriority sets which groups may preempt, MinimumNeverPreemptPriority which are exempt.
 //! 3. A group that finds no room waits for it.
-//! 4. The balancer (AutoBalancerMode) looks at a node that comes up, and at all nodes every half hour: where more than 80 % are
-//!    taken (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the emptiest node, the smallest first.
+//! 4. The balancer (AutoBalancerMode) looks at a node that comes up, and at all nodes every half hour: where more than
+//!    80 % is in use (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the emptiest node, the smallest first.
 //!
-//! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group: 1, it is not balanced.
+//! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group: 1 exempts it from
+//! balancing.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,9 @@
-//! What a resource says of itself, and what follows from it (reference 01.8, CLUS_CHARACTERISTICS).
+//! Resource characteristics and their effects (reference 01.8, CLUS_CHARACTERISTICS).
 //!
-//! The library answers `GET_CHARACTERISTICS`; the service of the owner node keeps the answer as the value `Characteristics`
-//! of the resource's key, as the real one does (reference 06.2), so that rules can be kept by every replica alike. A type can
-//! have such a value too. Of the bits only those stand here that change what the cluster does; what a library merely wants to
-//! hear (an operation, a new owner) is the business of those who tell it.
+//! The library answers `GET_CHARACTERISTICS`. Like the real service (reference 06.2), the owner node stores the result
+//! as the `Characteristics` value of the resource's key, so every replica applies the same rules. A type can have this
+//! value too. Only bits that affect cluster behaviour are handled here; those that request notifications (an operation,
+//! a new owner) are left to the code that sends them.
 
 use super::objects::{ClusterState, NodeState, Resource};
 use crate::Guid;

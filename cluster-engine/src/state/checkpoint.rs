@@ -1,4 +1,4 @@
-//! Registry checkpoints of resources: which there are (reference 06.7). What is in them is the business of the monitors.
+//! The list of each resource's registry checkpoints (reference 06.7). The monitors handle their content.
 
 use clusreg::{Batch, Value};
 use cluster_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};

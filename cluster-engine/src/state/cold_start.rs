@@ -1,14 +1,15 @@
-//! The cluster starts from nothing: no node was a member a moment ago (reference 02.6, `Cold start`; 02.2, PersistentState).
+//! The cluster starts with no existing members (reference 02.6, `Cold start`; 02.2, PersistentState).
 //!
 //! 1. A group waits for its preferred node (the first preferred owner, or any node of its preferred site), for
 //!    ClusterGroupWaitDelay at most. Then it starts where it can.
 //! 2. With ColdStartSetting 1 a group is not started. 0 and 2 leave that to its persistent state.
 //! 3. With IgnorePersistentStateOnStartup 1 no group is started, until the property is 0 again.
 //!
-//! The cluster's own groups start always. Whatever somebody brings online waits for nothing any more.
+//! The cluster's own groups always start. An explicit online request ends any wait.
 //!
-//! Only the nodes know whether there was a cluster: after a loss of power the state still shows everybody as up. So the first
-//! one says so when it starts. Two may believe to be the first: what counts is who has started since the state that they knew.
+//! After a power loss the state still shows every node as up, so only the nodes can detect a cold start, and the first
+//! to start reports it. If two both claim to be first, what counts is which nodes have started since the state each had
+//! seen.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
-//! A copied cluster becomes a cluster of its own: another id, another line of descent, one node that has the truth.
+//! Makes a copied cluster independent: a new id, a new lineage, and one authoritative node.
 //!
-//! Everything else stays as it was: groups, resources, properties, the registry. The other nodes are known, and down; they
-//! join again with empty stores. Paths that lead into the folder of the original lead into that of the copy, so that the two
-//! do not work on the same files.
+//! Groups, resources, properties and the registry are otherwise unchanged. The other nodes are marked down and rejoin
+//! with empty stores. Paths into the original's folder are redirected to the copy's, so that the two do not share
+//! files.
 
 use clusreg::{Batch, Key, Value, ValueType};
 

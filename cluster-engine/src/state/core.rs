@@ -1,7 +1,8 @@
-//! The core group: the name under which a cluster is found, with its address, and the disk that is its witness (reference 09.1).
+//! The core group: the cluster's network name, address and witness disk (reference 09.1).
 //!
-//! A new cluster has `Cluster Name` and `Cluster IP Address` in `Cluster Group`, and brings them online as soon as it is there. The
-//! name follows that of the cluster. A disk of `Available Storage` that becomes the witness belongs to the core group as long as it is.
+//! A new cluster has `Cluster Name` and `Cluster IP Address` in `Cluster Group`, and brings them online as soon as it
+//! is formed. The name tracks the cluster's name. A disk of `Available Storage` belongs to the core group while it is
+//! the witness.
 
 use clusreg::{Batch, Value};
 use serde::{Deserialize, Serialize};

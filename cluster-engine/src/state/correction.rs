@@ -1,9 +1,9 @@
-//! Setting cluster time right after a leader whose clock was far ahead (`cluster_time` in the engine).
+//! Correcting cluster time after a leader whose clock was far ahead (`cluster_time` in the engine).
 //!
-//! Every time that the state holds is one of cluster time: when something happened, and when something is due. When the stamp
-//! of an entry says that cluster time was wrong, all of them are moved by the difference, so that what was half over is still
-//! half over. In the other direction nobody can tell a clock that was set from a cluster that was down for so long: time goes on,
-//! and what was due by then is due. Each object is taken apart to the last field, so that a new one cannot be forgotten.
+//! All timestamps and deadlines in the state are in cluster time. When an entry's stamp shows that cluster time was
+//! wrong, they are all shifted by the difference, so a half-elapsed delay stays half elapsed. A forward jump is
+//! indistinguishable from downtime, so time simply advances and the deadlines it passes become due. Each object is
+//! destructured exhaustively, so that a new field cannot be missed.
 
 use super::effects::Effects;
 use super::limits::CLOCKS_DIFFER;

@@ -1,5 +1,5 @@
-//! What follows from the registry: the typed configuration of every object, what a monitor must know to open a resource, and who is
-//! called how. It is read together with a state, and anew where a key has changed.
+//! Data derived from the registry: each object's typed configuration, what a monitor needs to open a resource, and the
+//! name index. It is built when a state is loaded and refreshed when a key changes.
 
 use std::sync::Arc;
 

@@ -1,11 +1,12 @@
 //! Pause, drain and resume of a node (reference 2.8).
 //!
-//! A paused node keeps what runs, but nothing can be brought online there and nothing moves there; that survives
-//! restarts. A drain moves every group away as well, and the node remembers which, so that a resume can bring them back.
+//! A paused node keeps its running groups, but nothing can be brought online there and nothing moves there; that
+//! survives restarts. A drain moves every group away as well, and the node remembers which, so that a resume can bring
+//! them back.
 //!
-//! Resources may have a say (CLUS_CHAR_VETO_DRAIN): they are asked before their group moves. A veto, like a locked resource, leaves the
-//! group where it is; then the drain ends as Failed (event 1677), and the rest of the node is drained all the same. A node
-//! whose service stops asks nobody: whatever the answer, nothing goes on running there.
+//! Resources with CLUS_CHAR_VETO_DRAIN are consulted before their group moves. A veto, like a locked resource, keeps
+//! the group in place; the other groups still move, and the drain ends as Failed (event 1677). A node whose service is
+//! stopping skips this, since nothing can keep running there.
 
 use clusreg::{Batch, Value, VecSet};
 

@@ -1,7 +1,7 @@
-//! Eviction: a node is forgotten, with every reference to it (reference 02.8).
+//! Eviction: removes a node and every reference to it (reference 02.8).
 //!
-//! One that is up stops first: its groups move away, its service leaves, and then it is evicted. So it is refused while a
-//! group has nowhere else to go.
+//! A running node stops first: its groups move away, its service leaves, and then it is evicted. So eviction is refused
+//! while a group has nowhere to go.
 
 use clusreg::Batch;
 

@@ -1,8 +1,8 @@
-//! Failback: a group goes home when its preferred node is there again (reference 2.6).
+//! Failback: a group returns to its preferred node when that node is back (reference 2.6).
 //!
-//! It needs AutoFailbackType 1 and a list of preferred owners. Without a window it moves at once; with one, only between
-//! FailbackWindowStart and FailbackWindowEnd, in whole hours of the cluster's time (UTC here), wrapping past midnight when
-//! the start is greater than the end. A move by hand suspends it until the next node comes up.
+//! It needs AutoFailbackType 1 and a list of preferred owners. Without a window it moves at once; with one, only
+//! between FailbackWindowStart and FailbackWindowEnd, in whole hours of cluster time (UTC here), wrapping past midnight
+//! when the start is greater than the end. A manual move suspends it until the next node comes up.
 
 use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind};

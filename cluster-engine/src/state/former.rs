@@ -1,10 +1,11 @@
-//! Spans that were longer a moment ago.
+//! Timeouts that were recently shortened.
 //!
-//! How long a silent node is waited for depends on settings, and the silent node counts with the settings that it knows. When one of
-//! them gets shorter, a node that has not heard of it yet still runs what it may run by the longer one. So the others go on
-//! counting with that, until every node that was in contact has heard of the change:
+//! How long the cluster waits for a silent node depends on settings, and that node uses the values it last saw. If a
+//! timeout is shortened, a node unaware of the change still runs resources under the longer one. So the others keep
+//! using it until every node that was in contact has seen the change. This applies to:
 //!
-//! 1. The detection time: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose between them.
+//! 1. The detection time: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose
+//!    between them.
 //! 2. How long a group may run on an isolated node (`isolation.rs`). An isolated node hears nothing until it is back.
 
 use clusreg::VecMap;

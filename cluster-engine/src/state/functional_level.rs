@@ -1,15 +1,15 @@
-//! The functional level: what all nodes of a cluster understand, while their programs are replaced one after the other
+//! The functional level: what all nodes of a cluster understand, while they are upgraded one at a time
 //! (Update-ClusterFunctionalLevel, property ClusterUpgradeVersion).
 //!
-//! Every node applies each entry of the log alike, so nobody may say what another node does not know:
+//! Every node must apply each log entry identically, so none may send what another cannot understand:
 //!
-//! 1. A release with a new command, a new message between nodes or a new field of the state adds a row to [`LEVELS`]. What was there
-//!    before stays as it was: commands, messages and fields of the state are only appended (`stored`, and
+//! 1. A release with a new command, a new message between nodes or a new field of the state adds a row to [`LEVELS`].
+//!    Existing formats never change: commands, messages and fields of the state are only appended (`stored`, and
 //!    `tests/formats.rs`, which compares them with those of every released level).
-//! 2. A node tells how far its program reaches when it starts. As long as the cluster has a lower level, the newer program works as
-//!    that level says, and refuses commands that came later.
-//! 3. When all nodes run the newer program, an administrator raises the level of the cluster. There is no way back.
-//! 4. A program that does not reach the level of a cluster is not taken in, and does not start on a store of that cluster.
+//! 2. At startup a node reports the highest level it supports. While the cluster's level is lower, it operates at that
+//!    level and refuses newer commands.
+//! 3. When all nodes run the newer program, an administrator raises the level of the cluster. This is irreversible.
+//! 4. A program that does not support a cluster's level can neither join it nor start on one of its stores.
 
 use std::fmt;
 

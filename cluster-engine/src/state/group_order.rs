@@ -1,16 +1,15 @@
 //! Groups that wait for groups, and for sets of groups (reference 03.6).
 //!
-//! A group is not started before what it depends on is there: another group, when that is online; a group set, when it is
-//! started. That is `StartupDelay` seconds after `StartupCount` of its groups (by default all) have begun to start, or with
-//! `StartupSetting` 2 are online. Where `ReadySetting`, `ReadyCount` or `ReadyDelay` are set, the set has to be ready as well, in the
-//! same sense. What a set depends on, each of its groups depends on, and groups of other sets depend on a set with `IsGlobal`.
+//! A group does not start until its providers are available: a group must be online, a group set started. A set is
+//! started `StartupDelay` seconds after `StartupCount` of its groups (by default all) have begun to start or, with
+//! `StartupSetting` 2, are online. If `ReadySetting`, `ReadyCount` or `ReadyDelay` is set, the set must also be ready,
+//! defined likewise. Groups inherit their set's dependencies, and groups of other sets depend on a set with `IsGlobal`.
 //!
-//! Only the start is held up: a group that runs goes on running when its providers do not. After GroupDependencyTimeout it starts
-//! whether they are there or not. Neither ready state nor heartbeat of an application inside are known here, so that settings 3 and
-//! 4 count as Online.
+//! Only the start is delayed: a running group keeps running if its providers stop. After GroupDependencyTimeout it
+//! starts regardless. Application readiness and heartbeats are not known here, so settings 3 and 4 count as Online.
 //!
-//! Dependencies and sets stand in the registry as clusapi writes them: `ProviderGroups` in the key of a group or a set, and
-//! `Groups` in that of a set, lists of ids below `GroupSets`.
+//! Dependencies and sets are stored in the registry as clusapi writes them: `ProviderGroups` in the key of a group or a
+//! set, and `Groups` in that of a set, lists of ids below `GroupSets`.
 
 use super::effects::Effects;
 use super::objects::{ClusterState, Group, ResourceState};

@@ -1,24 +1,23 @@
-//! Import: what `.reg` text says becomes the way the cluster is set up (`cluster registry import`).
+//! Import: applies `.reg` text to the cluster configuration (`cluster registry import`).
 //!
-//! The registry is the truth about configuration, but not everything in it is configuration. Which nodes there are, where they
-//! are reached, who votes and what the witness is: that is what this cluster *is*, and no text changes it. Groups, resources,
-//! types, group sets and networks are objects: the key of one that is not here makes it, with all that belongs to it. Every
-//! other key is written as it stands.
+//! Not everything in the registry is configuration. The nodes, their addresses, the votes and the witness are the
+//! cluster's *identity*, which no import changes. Groups, resources, types, group sets and networks are objects:
+//! importing the key of a missing one creates it, with all that belongs to it. Every other key is written verbatim.
 //!
-//! 1. An object of the text is the one here with its id, else the one here with its name, else a new one with the id that it
-//!    has in the text. So a backup brings back what was deleted, and the export of another cluster comes as a copy. Ids are
-//!    translated wherever they stand in a value, and nodes are found by their names.
-//! 2. What is here is neither started nor stopped, and no object is deleted. What is new runs if it ran where it comes from.
-//! 3. Everything is done to a copy of the state. The copy takes the place of the state, with a report of what was made,
-//!    changed and left out, or the import is refused as a whole. A trial is the same without the last step.
+//! 1. An imported object is matched by id, then by name; failing that, it is created with its imported id. So a backup
+//!    restores deleted objects, and another cluster's export yields a copy. Ids inside values are translated, and nodes
+//!    are matched by name.
+//! 2. Existing objects are never started, stopped or deleted. A new object runs if it ran in the source cluster.
+//! 3. The import works on a copy of the state. Either it is refused as a whole, or the copy replaces the state, with a
+//!    report of what was created, changed and skipped. A dry run omits the replacement.
 //!
-//! | file | what it knows |
+//! | file | purpose |
 //! |---|---|
-//! | `offer` | what the text says, and which object here each of its objects is |
-//! | `objects` | making what is not here; dependencies; nodes for new groups |
+//! | `offer` | the text's content, matched to existing objects |
+//! | `objects` | creating missing objects; dependencies; nodes for new groups |
 //! | `keys` | keys and values, and what differs |
-//! | `rules` | which values are taken, and why others are not |
-//! | `report` | what came of it, for people |
+//! | `rules` | which values are accepted, and why others are not |
+//! | `report` | the human-readable result |
 
 mod keys;
 mod objects;

@@ -1,16 +1,16 @@
 //! Isolation: a node that falls silent may only have lost the network (reference 07.7).
 //!
-//! What a group does inside may be worth more than the watch that is kept over it: a virtual machine is better left running for four
-//! minutes than started anew elsewhere after ten seconds. So with ResiliencyLevel 2 such a group goes on without a lease:
+//! A workload may matter more than its monitoring: a virtual machine is better left running for four minutes than
+//! restarted elsewhere after ten seconds. So with ResiliencyLevel 2 such a group keeps running without a lease:
 //!
-//! 1. Its node lets it run for its `ResiliencyPeriod` beyond the end of the lease; a group of the type Virtual Machine that has none
-//!    for ResiliencyDefaultPeriod. Nobody asks whether it is alive: it is *unmonitored*, and the node *isolated*.
-//! 2. The others wait for as long after the fence, and only then start it elsewhere. So it still never runs twice.
-//! 3. A node that comes back within that time says what still runs, and it stays where it is.
+//! 1. Its node lets it run for its `ResiliencyPeriod` after the lease expires; a Virtual Machine group without one uses
+//!    ResiliencyDefaultPeriod. There are no health checks: the group is *unmonitored* and the node *isolated*.
+//! 2. The other nodes wait equally long after fencing before they start it elsewhere, so it still never runs twice.
+//! 3. A node that returns in time reports which groups still run, and they stay in place.
 //!
-//! Who sets the period of a running group should bring it online anew: only then does it get a monitor that may go on.
+//! After setting the period on a running group, restart it: only then does it get a monitor that may outlive the lease.
 //!
-//! All other groups of the node end and move as ever. Nothing that quorum rests on is ever isolated.
+//! The node's other groups stop and move as usual. Nothing that quorum depends on is ever isolated.
 
 use super::command::Answer;
 use super::effects::Effects;

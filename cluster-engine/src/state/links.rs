@@ -1,8 +1,8 @@
-//! Which nodes hear each other on which network, and the states of networks and interfaces that follow (reference 02.9).
+//! Node connectivity per network, and the resulting network and interface states (reference 02.9).
 //!
-//! The nodes find out with their heartbeats, and the leader tells what has changed. Only links of which the two nodes hear each
-//! other elsewhere are ever lost: a node that is silent everywhere is down, and a cluster with one network loses no link. Of two
-//! nodes alone nobody can say whose interface it is that fails.
+//! Nodes detect it with heartbeats, and the leader reports changes. A link counts as lost only if its two nodes can
+//! still communicate on another network: a node silent on all of them is down, and a single-network cluster never loses
+//! a link. With only two nodes, the faulty interface cannot be identified.
 
 use clusreg::VecSet;
 

@@ -1,17 +1,17 @@
 //! Locked resources (SetResourceLockedMode, reference 01.6).
 //!
-//! A library locks a resource while its state must not be changed from outside, say during a backup. What programs and people ask for is
-//! refused then with 5960, unless they say that they know (the flag IGNORE_RESOURCE_STATUS, reference 2.7). What policy does
-//! (restart, failover, the loss of a node) is not held up.
+//! A library locks a resource while its state must not be changed from outside, say during a backup. Client requests
+//! are then refused with 5960 unless they override the lock (the flag IGNORE_RESOURCE_STATUS, reference 2.7). Policy
+//! actions (restart, failover, node loss) are not blocked.
 //!
-//! 1. An online is refused when the resource or a provider that it needs, however far, is locked.
-//! 2. An offline is refused when the resource or a dependent, however far, is locked.
-//! 3. Online, offline and move of a group are refused when any of its resources is locked; a drain leaves such a group.
+//! 1. An online is refused when the resource or a direct or indirect provider it needs is locked.
+//! 2. An offline is refused when the resource or a direct or indirect dependent is locked.
+//! 3. Online, offline and move of a group are refused when any of its resources is locked; a drain skips such a group.
 //!
-//! The lock is volatile: it belongs to an instance in a monitor and ends with it, and when the group changes its owner.
+//! The lock is volatile: it belongs to an instance in a monitor and ends with it, or when the group changes owner.
 //!
-//! A group can be locked as well, by its property `LockedFromMoving`. Then it stays on its node: a move is refused in the same way,
-//! and neither a drain nor failback nor a failure takes it elsewhere. Only the loss of its node does.
+//! A group can be locked as well, by its property `LockedFromMoving`. Then it stays on its node: a move is refused in
+//! the same way, and neither a drain nor failback nor a failure takes it elsewhere. Only the loss of its node does.
 
 use super::command::{Answer, Command};
 use super::effects::Effects;

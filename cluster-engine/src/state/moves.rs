@@ -1,8 +1,8 @@
-//! Moving a group: by hand, by failover, with the loss of its node (reference 2.6, 2.7).
+//! Moving a group: manually, by failover, or on loss of its node (reference 2.6, 2.7).
 //!
-//! A move has three steps: the group's resources go offline in the reverse order of their dependencies; when nothing of
-//! it is active any more, one update changes the owner; the resources come online there as their persistent states say.
-//! There is no fourth step: what happens to the resources on the new owner is ordinary policy.
+//! A move has three steps: the group's resources go offline in reverse dependency order; once none is active, one
+//! update changes the owner; the resources come online there as their persistent states say. There is no fourth step:
+//! what happens to the resources on the new owner is ordinary policy.
 
 use clusreg::{Batch, Value, VecSet};
 

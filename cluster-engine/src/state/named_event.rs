@@ -1,7 +1,7 @@
-//! Events that a resource library names in its own words: `127.0.0.9 is in use (event 1049: 127.0.0.9): ...`.
+//! Events that a resource library names in its error text: `127.0.0.9 is in use (event 1049: 127.0.0.9): ...`.
 //!
-//! Its words are all that a library can say about a failure. What stands behind the id, separated by `; `, are the insertion
-//! parameters of the event; the name of the resource is put before them where the event begins with that.
+//! A library can describe a failure only as text. The event's insertion parameters follow the id, separated by `; `.
+//! The resource name is prepended if it is the event's first parameter.
 
 use cluster_api::codes::events;
 

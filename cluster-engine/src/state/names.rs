@@ -1,4 +1,4 @@
-//! Who is called how. It follows from the configuration: it changes with that, and is not written down.
+//! The name index. It is derived from the configuration, updated with it, and not persisted.
 
 use clusreg::SharedMap;
 

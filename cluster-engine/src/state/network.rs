@@ -1,10 +1,10 @@
 //! The networks of the cluster, and the interface that each node has on each of them (reference 06: `Networks`,
 //! `NetworkInterfaces`).
 //!
-//! A cluster begins with one network. A node with several addresses says so when it starts: each belongs to the network of its
-//! subnet, which is made when it is not there yet. Administrators name the networks and say who uses them: the `Role`, and the
-//! order, which follows from the priorities, then from `Metric`. The ids follow from the cluster's, so that every replica makes
-//! the same ones. Who is heard on which network: `links`.
+//! A cluster begins with one network. A node with several addresses reports them at startup; each belongs to its
+//! subnet's network, which is created if needed. Administrators set each network's name, `Role` and order (by priority,
+//! then `Metric`). Ids are derived from the cluster id, so every replica generates the same ones. For connectivity, see
+//! `links`.
 
 use clusreg::{Batch, Hive, Value, VecMap};
 

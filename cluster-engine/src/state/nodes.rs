@@ -1,4 +1,4 @@
-//! Nodes come, start, fall silent, are fenced, leave and are evicted (reference 2.8, 7.1).
+//! Nodes join, start, fall silent, are fenced, leave and are evicted (reference 2.8, 7.1).
 
 use clusreg::{Batch, Value};
 

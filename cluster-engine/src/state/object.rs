@@ -1,7 +1,7 @@
-//! The objects of a cluster, whatever their kind: which there are, where each stands in the registry, how it is found.
+//! Cluster objects of any kind: enumeration, registry location and lookup.
 //!
-//! Nodes, groups, resources and types have a run-time state of their own. Networks, network interfaces, group sets and affinity
-//! rules are what the registry says of them.
+//! Nodes, groups, resources and types have a run-time state of their own. Networks, network interfaces, group sets and
+//! affinity rules exist only in the registry.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! What an administrator asks of groups and resources while they run: online, offline, fail, move (reference 2.2, 2.7).
+//! Administrative operations on groups and resources: online, offline, fail, move (reference 2.2, 2.7).
 
 use clusreg::{Batch, Value};
 

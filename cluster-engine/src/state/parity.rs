@@ -1,7 +1,7 @@
-//! Which common properties have an effect, and where that is shown; the others, and why they have none.
+//! Which common properties have an effect, with proof, and why the others have none.
 //!
-//! Each property of the table has one row here. A proof is the file of a test or a scenario that fails without the effect; a test
-//! holds that it is there and names the property.
+//! Each property of the table has one row here. A proof is a test or scenario file that fails without the effect; a
+//! test checks that it exists and names the property.
 
 use super::property::Kind;
 

@@ -1,12 +1,12 @@
 //! Which node a group goes to, and what excluded the others (reference 2.6).
 //!
 //! 1. Candidates are nodes that are up, not paused, not stopping, and possible owners of every resource of the group.
-//! 2. The preferred owners come first, in their order, starting after the present owner when it stands in the list.
-//! 3. Then the others: those at the site where the group belongs (`sites`), the one with the fewest groups first, then by node
-//!    id; with DisableGroupPreferredOwnerRandomization 1 by node id alone.
-//!    A group with the quorum resource goes to the node that hosts the witness before all others.
-//! 4. Of these the first that has room (`capacity`) and where the group is away from those that it avoids, and with those that it
-//!    belongs to (`affinity`). When there is none, the one that breaks the least of that, unless ClusterEnforcedAntiAffinity is 1.
+//! 2. The preferred owners come first, in their order, starting after the current owner if it is listed.
+//! 3. Then the others: those at the site where the group belongs (`sites`), the one with the fewest groups first, then
+//!    by node id; with DisableGroupPreferredOwnerRandomization 1 by node id alone. A group with the quorum resource
+//!    goes to the node that hosts the witness before all others.
+//! 4. The first of these that has room (`capacity`) and satisfies the group's constraints (`affinity`) is chosen.
+//!    Failing that, the one with the fewest violations is, unless ClusterEnforcedAntiAffinity is 1.
 
 use super::affinity::{Bonds, Broken};
 use super::capacity::Room;

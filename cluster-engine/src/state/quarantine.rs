@@ -1,7 +1,7 @@
-//! Quarantine: a node that falls out of the membership again and again may not join for a while (reference 7.7).
+//! Quarantine: a node that repeatedly drops out is barred from joining for a while (reference 7.7).
 //!
-//! `QuarantineThreshold` ungraceful departures within one hour; for `QuarantineDuration`, or until somebody clears it. At
-//! most a quarter of the nodes: a cluster of three never quarantines anybody.
+//! `QuarantineThreshold` ungraceful departures within an hour trigger it. It lasts for `QuarantineDuration` or until
+//! cleared. At most a quarter of the nodes are quarantined, so none in a three-node cluster.
 
 use super::command::Answer;
 use super::effects::Effects;

@@ -1,11 +1,11 @@
-//! Quorum as the nodes agree on it: the model, the quorum resource, who votes at the moment, and who hosts the witness
-//! (reference 7.4 to 7.6).
+//! Replicated quorum state: the model, the quorum resource, the current voters and the witness host (reference 7.4 to
+//! 7.6).
 //!
-//! What an administrator configures stands in the hive: `Quorum\Resource`, `Quorum\Path`, `Quorum\MaxQuorumLogSize` (whose
-//! special sizes tell the model), `NodeWeight` of each node, `DynamicQuorum`, `LowerQuorumPriorityNodeID`. Who votes at the
-//! moment is the set of voters of the replicated log itself, as of the last entry applied: DynamicWeight is read off it, so
-//! the two can never differ. The leader changes it, one vote at a time, towards what the rules of
-//! [`quorum`](crate::quorum) want.
+//! The configuration is stored in the hive: `Quorum\Resource`, `Quorum\Path`, `Quorum\MaxQuorumLogSize` (whose special
+//! sizes encode the model), `NodeWeight` of each node, `DynamicQuorum`, `LowerQuorumPriorityNodeID`. The current voters
+//! are those of the replicated log itself, as of the last entry applied: DynamicWeight is derived from that set, so the
+//! two can never differ. The leader changes it, one vote at a time, towards what the rules of [`quorum`](crate::quorum)
+//! require.
 
 use clusreg::{Batch, Value, VecMap, VecSet};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
-//! What happened lately, as part of the state: whoever has the state knows it, whether it was there, has just joined, or started after
-//! all nodes had stopped. Force quorum keeps it as well.
+//! Recent notices. They are part of the state, so a node has them even after joining or after a full cluster restart.
+//! They also survive force quorum.
 //!
-//! Each notice is kept as it is written down, so that it costs little to have and a later version can leave out what it cannot read.
+//! Each notice is kept in serialized form, which is cheap and lets a later version skip those it cannot read.
 
 use clusreg::SharedMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

@@ -1,13 +1,12 @@
-//! What others write to the cluster registry: programs (ClusterReg*), people (`cluster registry`), resource libraries, and
-//! the texts in what clients ask for.
+//! External writes to the cluster registry: from programs (ClusterReg*), users (`cluster registry`), resource
+//! libraries, and strings in client requests.
 //!
-//! Nothing of it can be trusted to fit, so all of it comes through here and is refused as a whole when it does not. Four things
-//! cannot be written:
+//! All are untrusted, so they are validated here and refused as a whole if invalid. A write may not:
 //!
-//! 1. What leaves the engine no room for its own writes, which must always succeed.
-//! 2. The end of an object's key: the object is deleted instead.
-//! 3. A name that the object could not be given in another way, because it is taken or is none.
-//! 4. What says which cluster and which nodes these are, and where the nodes are reached.
+//! 1. Leave the engine no room for its own writes, which must always succeed.
+//! 2. Delete an object's key: delete the object instead.
+//! 3. Give an object a name that is taken or invalid.
+//! 4. Change the identity of the cluster or its nodes, or the node addresses.
 
 use clusreg::{Batch, Change, ChangeKind, FileTime, Hive, limits};
 

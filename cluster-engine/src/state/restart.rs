@@ -1,8 +1,8 @@
 //! What happens after a resource failed (reference 2.5).
 //!
-//! The source of a failure does not matter. The resource is terminated already when this is asked. Event 1069 is told;
-//! then RestartAction, RestartThreshold and RestartPeriod decide: restart here after RestartDelay, fail the group over,
-//! or leave it failed. What was left failed gets one more attempt after RetryPeriodOnFailure.
+//! The source of a failure does not matter. The resource has already been terminated. Event 1069 is raised; then
+//! RestartAction, RestartThreshold and RestartPeriod decide: restart here after RestartDelay, fail the group over, or
+//! leave it failed. A resource left failed gets one more attempt after RetryPeriodOnFailure.
 
 use super::command::Answer;
 use super::effects::Effects;

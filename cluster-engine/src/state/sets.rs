@@ -1,7 +1,7 @@
 //! Group sets, affinity rules, and what groups and sets of groups depend on (reference 03.6).
 //!
-//! All of it stands in the registry: `Groups` in the key of a set or a rule lists its groups, `ProviderGroups` in that of a group
-//! or a set what it depends on. `group_order` reads it when groups start.
+//! All are stored in the registry: `Groups` in the key of a set or a rule lists its groups, `ProviderGroups` in that of
+//! a group or a set what it depends on. `group_order` reads them when groups start.
 
 use clusreg::{Batch, Value, VecSet};
 

@@ -1,4 +1,4 @@
-//! Common properties that no registry holds: what the service knows, worked out from the state when somebody asks (reference 04.1).
+//! Common properties that are computed from the state on request, not stored in the registry (reference 04.1).
 //!
 //! What depends on the node that answers (PreventQuorum) or on processes (MonitorProcessId) is added by `cluster-view`.
 

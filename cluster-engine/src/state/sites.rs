@@ -1,14 +1,13 @@
-//! Fault domains: which nodes fall together, and which stand far apart (reference 02.6, 07.2).
+//! Fault domains: which nodes fail together, and which are far apart (reference 02.6, 07.2).
 //!
-//! `FaultDomainId` of a node names its site, and after slashes what it stands in there: `Oslo`, `Oslo/Rack 2`,
-//! `Oslo/Rack 2/Chassis 1`. Whoever has none is a domain of its own. Three things follow:
+//! `FaultDomainId` of a node names its site, then its location within the site: `Oslo`, `Oslo/Rack 2`,
+//! `Oslo/Rack 2/Chassis 1`. A node without one is its own domain. Three things follow:
 //!
-//! 1. Nodes of a whole cluster are given up after SameSubnetDelay times SameSubnetThreshold. When two of them have no network
-//!    in common, CrossSubnet... count; when they stand at different sites, CrossSite... . It is one span for all nodes, because
-//!    leases hang on it.
-//! 2. A group that has to find a node looks at its `PreferredSite` first, then stays at the site where it is, then looks at
-//!    that of the cluster.
-//! 3. Where nodes alone vote and are even in number, one that is not at the cluster's preferred site gives up its vote.
+//! 1. Nodes are declared down after SameSubnetDelay times SameSubnetThreshold. If any two share no network, the
+//!    CrossSubnet properties apply; if they are at different sites, the CrossSite ones. All nodes use one timeout,
+//!    because leases depend on it.
+//! 2. Placement tries the group's `PreferredSite`, then its current site, then the cluster's preferred site.
+//! 3. If only nodes vote and their number is even, one outside the cluster's preferred site gives up its vote.
 
 use clusreg::{Hive, VecMap, VecSet};
 

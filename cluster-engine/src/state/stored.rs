@@ -1,12 +1,12 @@
-//! How a state is written down, so that a later version of Wolfden reads what an earlier one has written.
+//! State serialization that lets later versions of Wolfden read what earlier ones wrote.
 //!
-//! The form has no names in it: a field is known by its place. So the layout of the first states stays as it was, and what
-//! came after them comes in one of two ways:
+//! Fields are identified by position, not by name. So the original layout is frozen, and additions take one of two
+//! forms:
 //!
-//! 1. The typed configuration of an object is the registry read once more. It is read anew after a state was read, so a new
-//!    field of it is not written at all (`serde(skip)`).
-//! 2. Run-time state stands at the end, in [`Later`], each field as [`appended`]. The newest field is the last one; a state that
-//!    ends before it has the default.
+//! 1. An object's typed configuration is rebuilt from the registry after a state is loaded, so its new fields are not
+//!    serialized (`serde(skip)`).
+//! 2. Run-time state goes at the end, in [`Later`], each field as [`appended`]. The newest field comes last, and takes
+//!    its default if the data ends before it.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};

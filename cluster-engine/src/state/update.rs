@@ -1,8 +1,8 @@
 //! What one command changed, as data: for notification ports and for resource libraries.
 //!
-//! There is an [`Update`] for each command, however many share an entry of the log, so a change that the next command takes back is
-//! still told. The two states of an update share all that the command left alone, and only the rest is looked at. A node that is
-//! filled from a snapshot has one update for everything that it missed.
+//! Each command yields an [`Update`], even if several share a log entry, so a change that the next command reverts is
+//! still reported. The before and after states share everything unchanged, and only the rest is compared. A node
+//! restored from a snapshot gets one update for everything it missed.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Why is it not online? Sentences for people who ask.
+//! Explains to users why something is not online.
 
 use super::capacity::Room;
 use super::objects::{ClusterState, Group, NodeState, Resource, ResourceState};

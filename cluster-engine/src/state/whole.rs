@@ -1,16 +1,16 @@
-//! The cluster stops as a whole, and starts as it was (Stop-Cluster; reference 2.6, ClusterGroupWaitDelay).
+//! Cluster-wide stop and restart (Stop-Cluster; reference 2.6, ClusterGroupWaitDelay).
 //!
-//! A node that stops alone gives its groups to the others. When all of them are to stop that would be wrong: the groups
-//! would gather on the last one, in haste. So the order to stop is a part of the state:
+//! A node that stops alone hands its groups to the others. If all nodes did that, the groups would pile up on the last
+//! one. So the stop order is part of the state:
 //!
-//! 1. Every group goes offline on its owner, and nobody leaves before the last one has; so quorum is there until the end.
-//!    Persistent states, owners and votes stay as they are. The quorum resource runs until then.
-//! 2. With the last resource that has come to rest the cluster has stopped: all nodes leave in the same log entry, and each
-//!    service ends when it applies it.
-//! 3. When the first node starts again, each group waits for the node that owned it, ClusterGroupWaitDelay at most. Then
-//!    another one takes it.
+//! 1. Every group goes offline on its owner, and no node leaves until all groups have, so quorum holds to the end. The
+//!    quorum resource runs until then. Persistent states, owners and votes are unchanged.
+//! 2. When the last resource has settled, the cluster has stopped: all nodes leave in one log entry, and each service
+//!    exits on applying it.
+//! 3. After the first node restarts, each group waits up to ClusterGroupWaitDelay for its previous owner. Then another
+//!    node takes it.
 //!
-//! A service that is started while the others stop ends the order: they leave as single nodes do, and it takes over.
+//! Starting a service while the others are stopping cancels the order: they leave individually, and it takes over.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! What must never happen, noticed the moment it does.
+//! Detects invariant violations as they happen.
 
 use std::hash::{Hash, Hasher};
 

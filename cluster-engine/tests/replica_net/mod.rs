@@ -1,6 +1,6 @@
-//! A small virtual network for tests of the replica: hosts with disks, a wire, and a ledger that notices every broken
-//! promise. Time is counted in ticks; one tick delivers what is due, completes what the disks owe, and lets time pass on
-//! every host. Nothing is random but [`Dice`], so a seed replays.
+//! A small virtual network for replica tests: hosts with disks, a wire, and a ledger that detects invariant violations.
+//! Each tick delivers due messages, completes pending disk writes, and advances time on every host. [`Dice`] is the
+//! only source of randomness, so a seed replays.
 
 pub mod ledger;
 pub mod weather;

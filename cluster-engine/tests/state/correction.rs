@@ -1,4 +1,4 @@
-//! Cluster time that was wrong is set right, and what is under way lasts as long as it should.
+//! Correcting cluster time preserves the length of running delays.
 
 use clusreg::{Batch, Value};
 use cluster_engine::call::Status;

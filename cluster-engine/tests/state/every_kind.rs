@@ -1,4 +1,4 @@
-//! Properties that objects of every kind have, and what follows from those that only say what an object is.
+//! Properties common to all object kinds, and the effects of the purely descriptive ones.
 
 use clusreg::Value;
 use cluster_engine::quorum::rebalance;

@@ -1,4 +1,4 @@
-//! Spans that were longer a moment ago count until everybody has heard of the change.
+//! A shortened timeout keeps its old value until every node has seen the change.
 
 use cluster_engine::state::Object;
 use cluster_engine::{Millis, NodeId};

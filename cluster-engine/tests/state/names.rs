@@ -1,4 +1,4 @@
-//! Names of objects: which are the same, and which cannot be.
+//! Object names: equality and validity.
 
 use clusreg::{Batch, Value};
 use cluster_engine::state::{ClusterState, Command, Object};

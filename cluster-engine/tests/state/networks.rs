@@ -1,4 +1,4 @@
-//! Networks that follow from the addresses of the nodes, and the states that follow from who hears whom.
+//! Networks derived from node addresses, and their states derived from connectivity.
 
 use cluster_engine::state::{Command, LostLink, Object};
 use cluster_engine::{NodeId, code};

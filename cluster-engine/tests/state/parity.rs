@@ -1,4 +1,4 @@
-//! What is said of the common properties is true: each has one row, and each proof is there and names the property.
+//! The parity table is accurate: each common property has one row, and each proof exists and names the property.
 
 use std::path::Path;
 

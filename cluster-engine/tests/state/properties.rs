@@ -1,4 +1,4 @@
-//! Common properties: what the service shows of itself, and effects that need no time to be seen.
+//! Common properties: computed values and immediate effects.
 
 use clusreg::{Batch, Value};
 use cluster_engine::call::Cause;

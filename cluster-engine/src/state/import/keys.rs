@@ -1,4 +1,4 @@
-//! Keys and values of an import: what differs from what is here, and writing it.
+//! Imported keys and values: finding and writing the differences.
 
 use clusreg::{Batch, Hive, Key, Value};
 

@@ -1,4 +1,4 @@
-//! Objects of an import: finding them here, making those that are not here, and what follows when everything is written.
+//! Imported objects: matching existing ones, creating missing ones, and follow-up once everything is written.
 
 use clusreg::{Hive, Key, Value, VecSet};
 use cluster_api::names;

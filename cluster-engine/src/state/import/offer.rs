@@ -1,4 +1,4 @@
-//! What the text of an import says, and which object here each of its objects is.
+//! The content of an import, with its objects matched to existing ones.
 
 use clusreg::{Batch, Command, FileTime, Hive, Key, Value, ValueType, VecMap, VecSet};
 

@@ -1,4 +1,4 @@
-//! What came of an import, for people.
+//! The human-readable import report.
 
 use clusreg::Value;
 use serde::{Deserialize, Serialize};

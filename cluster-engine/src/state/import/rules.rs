@@ -1,4 +1,4 @@
-//! Which values of a text are taken, and why others are not.
+//! Which imported values are accepted, and why others aren't.
 
 use clusreg::{Value, ValueType};
 
