@@ -1,9 +1,9 @@
-//! Availability: how much of the time each quorum model keeps a cluster going, when nodes, wires and the quorum device
-//! fail and are mended at given rates.
+//! Availability: how much of the time each quorum model keeps a cluster going, when nodes, links and the quorum device
+//! fail and are repaired at given rates.
 //!
-//! Many seeds, each some virtual hours long. Rates are accelerated: a node that fails every twenty minutes stands for one
-//! that fails every few months, as long as repairs stay much shorter than what is between two failures. What is compared
-//! is the models with each other, under the same failures: each seed draws them once, for all models.
+//! Many seeds, each some virtual hours long. Rates are accelerated: a node that fails every twenty minutes stands for
+//! one that fails every few months, as long as repairs stay much shorter than the time between failures. The models are
+//! compared under the same failures: each seed draws them once, for all models.
 
 use std::fmt::Write as _;
 

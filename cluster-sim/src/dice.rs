@@ -1,4 +1,4 @@
-//! Dice: a small generator of random numbers, the same on every machine (splitmix64).
+//! Dice: a small random number generator, the same on every machine (splitmix64).
 
 /// Random numbers from one seed.
 #[derive(Clone, Debug)]

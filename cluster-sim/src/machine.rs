@@ -1,8 +1,8 @@
 //! A simulated machine: the store, the service process, and the resources that its monitors run.
 //!
 //! The store keeps what was written to the disk, in order; a crash loses what had not reached it. Resources run in
-//! monitors, which are processes of their own: when the service crashes or freezes they go on until they notice that it is
-//! gone or their lease runs out, as in reality.
+//! monitors, which are separate processes: when the service crashes or freezes they keep running until they notice it
+//! is gone or their lease expires, as in reality.
 
 use std::collections::VecDeque;
 

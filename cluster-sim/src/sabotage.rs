@@ -1,7 +1,7 @@
-//! Rules taken out on purpose, for tests of the simulator: each promise must be able to notice something.
+//! Rules disabled on purpose to test the simulator: each invariant must be able to catch a violation.
 //!
-//! The switches of [`EngineSabotage`] break the engine; those here break the world below it: a disk that lies, a monitor
-//! that forgets, a witness that is not fenced. Nothing but tests ever sets one.
+//! The switches of [`EngineSabotage`] break the engine; those here break the world below it: a disk that lies, a
+//! monitor that forgets, a witness that is not fenced. Nothing but tests ever sets one.
 
 use cluster_engine::EngineSabotage;
 

@@ -1,8 +1,8 @@
 //! A sweep: what becomes of a cluster after every single fault, and after every pair of them.
 //!
-//! Each case is a world of its own, made from a copy of the cluster's state. It settles, the faults strike, it settles
-//! again; what is online where, whether there is quorum, and how long it took, is the outcome. Nothing is done to the
-//! cluster that the state comes from.
+//! Each case is a separate world built from a copy of the cluster's state. It settles, the faults are injected, and it
+//! settles again. The outcome is what is online where, whether there is quorum, and how long it took. The source
+//! cluster is not affected.
 
 use std::fmt;
 use std::fmt::Write as _;

@@ -1,6 +1,6 @@
 //! A world of machines and wires in virtual time.
 //!
-//! One queue of things that will happen, ordered by time; one set of dice. Nothing here is concurrent, so the same seed
+//! It has one time-ordered event queue and one random number generator. Nothing here is concurrent, so the same seed
 //! gives the same world on every machine, to the byte.
 
 mod agenda;

@@ -1,4 +1,4 @@
-//! Stores that were copied: one that is put back to an earlier state, and one that becomes a cluster of its own.
+//! Copied stores: one rolled back to an earlier state, and one that becomes an independent cluster.
 
 use cluster_engine::replica::VoterId;
 use cluster_engine::state::{ClusterState, Command, NodeState, OwnCluster};

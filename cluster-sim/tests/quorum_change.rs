@@ -1,4 +1,4 @@
-//! A change of the quorum that is interrupted: the witness that is leaving keeps its vote, and its place, until that is taken.
+//! An interrupted quorum change: the outgoing witness stays in place and votes until its vote is removed.
 
 use cluster_engine::quorum::{HYBRID_SIZE, Model, Witness};
 use cluster_engine::state::{ClusterState, Command};

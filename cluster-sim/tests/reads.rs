@@ -1,4 +1,4 @@
-//! A node that leads by its witness alone vouches for no read before the witness was found to be still its own.
+//! A node that leads through its witness alone confirms no read until it has re-verified ownership.
 
 use cluster_engine::state::{Command, Object};
 use cluster_engine::{EngineSabotage, Millis, NodeId};

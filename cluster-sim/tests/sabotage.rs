@@ -1,4 +1,4 @@
-//! Each promise is able to notice something: a rule is taken out, and some storm breaks the promise that rests on it.
+//! Each invariant can catch a violation: with a rule disabled, some storm violates the invariant that depends on it.
 
 use cluster_engine::EngineSabotage;
 use cluster_engine::replica;

@@ -1,6 +1,6 @@
-//! Every scenario in `examples/scenarios` goes as it says, and its log is the one that stands below it.
+//! Every scenario in `examples/scenarios` meets its expectations and produces the log below it.
 //!
-//! `UPDATE_EXPECT=1` writes the log that is into the file; `SCENARIO=name` runs those whose name contains it.
+//! `UPDATE_EXPECT=1` writes the actual log into the file; `SCENARIO=name` runs those whose name contains it.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Storms: seeds in which no promise is broken.
+//! Storms: seeds that violate no invariant.
 //!
 //! `WOLFDEN_SEEDS` says how many of each kind (the long form: thousands), `WOLFDEN_FIRST_SEED` where they begin.
 

@@ -1,4 +1,4 @@
-//! Who cannot have the witness tries again and again, with pauses that grow up to `WitnessRestartInterval`.
+//! A node that cannot acquire the witness retries, backing off up to `WitnessRestartInterval`.
 
 use clusreg::Value;
 use cluster_engine::quorum::Model;

@@ -1,4 +1,4 @@
-//! What an accepted change answers, and when an object has come to rest.
+//! The response to an accepted change, and when an object has settled.
 
 use cluster_engine::state::{ClusterState, DrainStatus, ImportRow, Imported, NodeState, ResourceState};
 use cluster_engine::{Guid, NodeId};

@@ -1,4 +1,4 @@
-//! Notices, and the snapshot that a page lives on.
+//! Notices, and the snapshot that a page renders.
 
 use std::fmt;
 use std::str::FromStr;

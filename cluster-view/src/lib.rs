@@ -1,8 +1,8 @@
-//! The shapes of the outside: what JSON clients and people see of the cluster.
+//! External views: what JSON clients and users see of the cluster.
 //!
-//! Members have the names of the real properties. Every view is made from a [`Sight`], so that one look at the state gives a whole
-//! consistent picture, and is used by the `cluster` command to read the answers again. Pure: the Cluster service, the command line and
-//! a simulator show a cluster alike.
+//! Fields are named after the real properties. Every view is built from a [`Sight`], so one read of the state gives a
+//! consistent picture. The `cluster` command parses responses with the same types. Pure: the Cluster service, the
+//! command line and a simulator show a cluster identically.
 #![forbid(unsafe_code)]
 
 mod change;

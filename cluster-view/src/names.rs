@@ -1,5 +1,5 @@
-//! Objects by name or id, as `OpenClusterResource` and its kin find them (reference 08.1): without case, and with the code
-//! that says what kind of object is missing.
+//! Object lookup by name or id, as in `OpenClusterResource` and similar (reference 08.1): case-insensitive, with a
+//! not-found code for each kind of object.
 
 pub use cluster_api::names::same;
 use cluster_api::rpc::Kind;

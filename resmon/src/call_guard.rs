@@ -1,14 +1,14 @@
-//! The call guard: notices calls of resource DLLs that deadlock a real cluster, with the entry point, the thread and the
+//! The call guard: reports resource DLL calls that would deadlock a real cluster, with the entry point, thread and
 //! resource (reference 01.9).
 //!
-//! The service may hold a lock while it waits for an entry point; a call back into the service that needs the same lock then
-//! never returns. Here nothing of the kind happens by itself, so the mistake would be seen only on Windows. Which calls are
-//! mistakes where is decided by [`table`]; this file knows which thread is in which entry point, and does what `CallGuard` of
-//! the resource type says: `off`, `warn` (default), `fail` (the call answers 1131), or `deadlock` (the call blocks until
-//! DeadlockTimeout, as the real one would).
+//! The service may hold a lock while it waits for an entry point; a call back into the service that needs the same lock
+//! then never returns. That does not happen here, so the mistake would be seen only on Windows.
+//! `resapi_sys_mock::guard::table` defines which calls are forbidden where; this file tracks which thread is in which
+//! entry point, and does what `CallGuard` of the resource type says: `off`, `warn` (default), `fail` (the call returns
+//! 1131), or `deadlock` (the call blocks until DeadlockTimeout, as the real one would).
 //!
-//! A thread that a library has made by itself belongs to nobody in particular: its calls are told without a resource, and
-//! its mode is that of the type when the monitor hosts only one.
+//! A thread created by a library has no known owner: its calls are reported without a resource, and it uses the type's
+//! mode if the monitor hosts only one type.
 #![forbid(unsafe_code)]
 
 use std::cell::RefCell;

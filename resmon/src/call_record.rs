@@ -1,9 +1,9 @@
-//! Which calls into libraries are under way, in a file, so that somebody can still read it when this process has crashed.
+//! Records in-progress library calls in a file that can be read after this process crashes.
 //!
-//! The real monitor keeps a block of memory that it shares with the Cluster service (reference 01.7, MONITOR_STATE) for the
-//! same end: a library that takes the process down is named with its entry point. A call takes a slot of the file when it
-//! begins and clears it when it has returned; what stands there when the process is gone was under way. One slot is one
-//! write to the page cache; nothing is flushed, because the file need not outlive the machine.
+//! The real monitor shares memory with the Cluster service (reference 01.7, MONITOR_STATE) for the same purpose: to
+//! identify the library and entry point that crashed the process. A call takes a slot in the file on entry and clears
+//! it on return, so the slots left after a crash are the calls that were in progress. A slot costs one write to the
+//! page cache; nothing is flushed, because the file need not survive a reboot.
 #![forbid(unsafe_code)]
 
 use std::fs::File;

@@ -1,9 +1,9 @@
-//! Registry checkpoints of a resource: put back before Online, taken while it is online and when it has gone offline
+//! Registry checkpoints of a resource: restored before Online, taken while it is online and when it has gone offline
 //! (reference 06.7).
 //!
-//! What is kept stands in the cluster registry, in `Checkpoints\<resource>`: one key for each checkpoint, with the name of
-//! the key of the node's own registry ([`LocalRegistry`]) and its content. The Cluster service adds and deletes
-//! checkpoints; the monitor that hosts the resource carries the content to and fro.
+//! They are stored in the cluster registry, in `Checkpoints\<resource>`: one key for each checkpoint, with the name and
+//! content of a key in the node's registry ([`LocalRegistry`]). The Cluster service adds and deletes checkpoints; the
+//! monitor that hosts the resource saves and restores the content.
 #![forbid(unsafe_code)]
 
 use cluster_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};

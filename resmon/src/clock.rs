@@ -1,10 +1,10 @@
-//! The monitor's own clock and the one way in which it takes a lock.
+//! The monitor's clock and its single locking function.
 //!
-//! All times in the monitor are milliseconds since its start, on a clock that never goes back. The state machines take them
-//! as arguments; only the threads of the monitor read the clock itself.
+//! All times in the monitor are milliseconds since its start, on a monotonic clock. The state machines take them as
+//! arguments; only the threads of the monitor read the clock itself.
 //!
-//! While a debugger keeps the process stopped the clock stands still, so a breakpoint in a library is no hanging call and
-//! the lease does not run out under it. A process that is stopped by anything else gets no such time.
+//! The clock pauses while a debugger has the process stopped, so a breakpoint in a library neither counts as a hung
+//! call nor expires the lease. It does not pause when anything else stops the process.
 #![forbid(unsafe_code)]
 
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,7 @@
-//! From the connection to the Cluster service to the end of the process.
+//! The monitor's run, from connecting to the Cluster service to exit.
 //!
-//! The handshake happens on the main thread before any other exists. A monitor that loses its service does not linger: it
-//! takes its resources offline for at most [`SERVICE_LOST_GRACE`], terminates the rest and ends (reference 01.1).
+//! The handshake happens on the main thread before any other exists. A monitor that loses its service does not linger:
+//! it takes its resources offline for at most [`SERVICE_LOST_GRACE`], terminates the rest and ends (reference 01.1).
 #![forbid(unsafe_code)]
 
 use std::io::BufReader;

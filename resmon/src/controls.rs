@@ -1,8 +1,8 @@
-//! Default processing: what the monitor answers to a control code when the library says "not mine" (reference 01.8).
+//! Default processing: the monitor's response to a control code that the library declines (reference 01.8).
 //!
-//! Result 1 (ERROR_INVALID_FUNCTION) of ResourceControl or ResourceTypeControl hands the code over. Private properties are
-//! then the values of the `Parameters` key, without any table: read as their registry type says, written unchecked. Codes
-//! that are not here (all `*_COMMON_*`, names, checkpoints) keep the answer 1: the Cluster service processes them itself.
+//! Result 1 (ERROR_INVALID_FUNCTION) of ResourceControl or ResourceTypeControl hands the code over. Private properties
+//! are then the values of the `Parameters` key, without any table: read by registry type, written unchecked. Codes not
+//! handled here (all `*_COMMON_*`, names, checkpoints) keep result 1: the Cluster service processes them itself.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_UNKNOWN};

@@ -1,12 +1,12 @@
 //! One resource in this monitor: its worker thread, its queue, and the calls of its entry points.
 //!
-//! Entry points of an instance run one at a time on its own worker thread; Terminate runs at once on a thread of its own and
-//! may overlap all of them but Open and Close (reference 01.3). What the results mean is decided by
-//! [`InstanceState`]; this file carries its [`Step`]s out. The lock of an instance is never held while foreign code runs.
+//! Entry points of an instance run one at a time on its own worker thread; Terminate runs at once on a thread of its
+//! own and may overlap all of them but Open and Close (reference 01.3). What the results mean is decided by
+//! [`InstanceState`]; this file executes its [`Step`]s. The lock of an instance is never held while foreign code runs.
 //!
-//! The order of Terminate and its victim, in steps: (1) Online runs on the worker; (2) Terminate is asked for, the state says
+//! How Terminate interrupts a call: (1) Online runs on the worker; (2) Terminate is requested, the state becomes
 //! Terminating, and a second thread calls Terminate; (3) whichever returns first, the worker begins nothing new before
-//! Terminate has returned; (4) what Online answers after all is dropped by the state machine.
+//! Terminate has returned; (4) the state machine drops Online's late result.
 #![forbid(unsafe_code)]
 
 use std::collections::VecDeque;

@@ -1,14 +1,13 @@
 //! What a resource is doing, as its monitor sees it: a pure state machine with the time as an argument.
 //!
-//! It hears the results of entry points and the status reports of the library, in whatever order they come, and decides:
-//! online, pending, failed, or nonsense to be dropped and logged (reference 2.2 and 1.4). It calls nothing itself; the
-//! [`Step`]s it returns say what the [`instance`](crate::instance) has to do. What is deliberately absent: polling
-//! intervals ([`poller`](crate::poller)), the limit of a single call ([`watchdog`](crate::watchdog)), and every policy, which
-//! belongs to the Cluster service.
+//! It receives the results of entry points and the status reports of the library, in any order, and decides: online,
+//! pending, failed, or invalid (dropped and logged) (reference 2.2 and 1.4). It calls nothing itself; the [`Step`]s it
+//! returns say what the [`instance`](crate::instance) has to do. Deliberately absent: polling intervals
+//! ([`poller`](crate::poller)), per-call timeouts ([`watchdog`](crate::watchdog)), and all policy, which belongs to the
+//! Cluster service.
 //!
-//! A race that it has to win, in steps: (1) Online is called and starts a worker thread in the library; (2) the worker
-//! reports Online before the call has returned; (3) the call returns 997. The report of step 2 is kept and applied after
-//! step 3.
+//! A race it must handle: (1) Online is called and starts a worker thread in the library; (2) the worker reports Online
+//! before the call has returned; (3) the call returns 997. The report of step 2 is kept and applied after step 3.
 #![forbid(unsafe_code)]
 
 mod words;

@@ -1,9 +1,9 @@
-//! The lease: for how long the resources of this monitor may run without a word from the Cluster service.
+//! The lease: how long this monitor's resources may run without contact with the Cluster service.
 //!
-//! A node that has lost its quorum, or whose Cluster service hangs, must not go on running resources that another node is
-//! about to start. So the monitor asks for leave every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the service
-//! answers for how long. The lease counts from the moment of the *question*: an answer that was delayed on the way cannot
-//! lengthen it. All times are milliseconds of the monitor's own clock; this module is arithmetic and knows no clock.
+//! A node that has lost quorum, or whose Cluster service hangs, must not keep running resources that another node is
+//! about to start. So the monitor requests a renewal every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the
+//! service responds with a duration. The lease runs from the time of the *request*, so a delayed response cannot extend
+//! it. Times are milliseconds on the monitor's clock, which this module never reads.
 #![forbid(unsafe_code)]
 
 /// A service that has never granted a lease counts as frozen or gone after this time without an answer, in milliseconds.

@@ -1,16 +1,17 @@
 //! The Resource Monitor: a process that hosts resource DLLs and watches their health.
 //!
-//! Resource code never runs in the Cluster service. The service starts monitors, and each of them loads libraries of resource
-//! types (native ones through the C interface of `resapi.h`, and the types of [`clusres`] that are built in), calls their
-//! entry points one at a time per resource, polls their health, judges what they report and kills what hangs. A library
-//! that crashes costs the monitor, never the service (reference 01.1).
+//! Resource code never runs in the Cluster service. The service starts monitors, and each of them loads libraries of
+//! resource types (native ones through the C interface of `resapi.h`, and the types of [`clusres`] that are built in),
+//! calls their entry points one at a time per resource, polls their health, evaluates their reports and kills what
+//! hangs. A library that crashes takes down the monitor, never the service (reference 01.1).
 //!
-//! - [`protocol`]: what service and monitor say to each other. The service uses them too.
+//! - [`protocol`]: the messages between service and monitor. The service uses them too.
 //! - [`run`] is a monitor, [`main`] a whole program around it, so that another executable can be a monitor.
-//! - [`rehearsal`] hosts resources in the program of a test, in virtual time.
+//! - [`rehearsal`] hosts resources in a test process, in virtual time.
 //!
-//! Inside: `instance_state`, `poller`, `lease`, `watchdog`, `controls` and `timetable` decide and know no clock; `instance`,
-//! `monitor`, `connection`, `scheduler` and `outbox` have the threads; `dll` is the border to foreign code.
+//! Inside: `instance_state`, `poller`, `lease`, `watchdog`, `controls` and `timetable` are clock-free logic;
+//! `instance`, `monitor`, `connection`, `scheduler` and `outbox` have the threads; `dll` is the boundary to foreign
+//! code.
 #![deny(unsafe_code)]
 
 use std::ffi::OsString;

@@ -1,10 +1,10 @@
-//! The registry of a node, as far as there is one outside of Windows: a file beside its other files, in `.reg` text.
+//! A stand-in for a node's local registry outside Windows: a `.reg` text file.
 //!
-//! A resource may keep settings of an application outside of the cluster registry and ask for a *registry checkpoint*: the key
-//! then travels with the resource (reference 06.7). On Windows that key is in the node's own registry. Here it is in the file
-//! `local-registry.reg` of the node's directory, where people and applications can read and write it; keys are written as
-//! `[HKEY_LOCAL_MACHINE\...]`. Nothing watches the file: it is read when a checkpoint is taken. A file that cannot be
-//! understood is left as it is, and said.
+//! A resource may keep application settings outside the cluster registry and ask for a *registry checkpoint*: the key
+//! then travels with the resource (reference 06.7). On Windows that key is in the node's own registry. Here it is in
+//! the file `local-registry.reg` of the node's directory, where people and applications can read and write it; keys are
+//! written as `[HKEY_LOCAL_MACHINE\...]`. Nothing watches the file: it is read when a checkpoint is taken. A file that
+//! cannot be parsed is reported and left untouched.
 #![forbid(unsafe_code)]
 
 use std::fs::File;

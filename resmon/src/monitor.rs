@@ -1,7 +1,7 @@
-//! The monitor: what all its threads share, and what becomes of each message of the Cluster service.
+//! The monitor: the state its threads share, and the handling of Cluster service messages.
 //!
-//! Threads: the main thread reads messages, one writes them, one schedules, each resource has a worker, Terminate and calls
-//! on behalf of a type get a thread for as long as they take. All have small stacks ([`STACK_BYTES`]).
+//! Threads: the main thread reads messages, one writes them, one schedules, each resource has a worker, Terminate and
+//! calls on behalf of a type get a thread for as long as they take. All have small stacks ([`STACK_BYTES`]).
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, VecDeque};

@@ -1,9 +1,9 @@
-//! The outbox: what the monitor has to tell, in the order in which it happened.
+//! The outbox: the monitor's outgoing messages, in order.
 //!
-//! Any thread may put a message in and is never held up by a slow service: what the socket takes at once the thread sends
-//! itself, so that an answer need not wait for another thread; everything else is written by one writer thread, in order.
-//! Statuses and answers are never dropped. Lines for the cluster log are, once [`MAX_WAITING_LOG_LINES`] of them wait: a
-//! library that logs in a tight loop must not eat the memory of the monitor. How many were dropped is logged afterwards.
+//! Any thread may post a message, and a slow service never blocks it. If the socket is ready, the thread sends directly
+//! to avoid a hand-off; otherwise a single writer thread sends the rest in order. Statuses and responses are never
+//! dropped. Cluster log lines are, once [`MAX_WAITING_LOG_LINES`] are queued, so that a library logging in a tight loop
+//! cannot exhaust memory. The number dropped is logged afterwards.
 #![forbid(unsafe_code)]
 
 use std::collections::VecDeque;

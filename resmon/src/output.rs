@@ -1,9 +1,9 @@
-//! Lines for the cluster log: what a library says through LogEvent and what the monitor says itself.
+//! Cluster log lines, from a library's LogEvent calls and from the monitor itself.
 //!
-//! An entry is one line of at most [`MAX_LINE_CHARS`] characters (reference 01.5); whatever is longer is cut, and line breaks
-//! and other control characters become spaces, so that no library can forge a line of another component. What libraries and
-//! applications print to standard output and standard error goes to the Cluster service by itself, which holds the other
-//! end of those pipes; it never crosses this module.
+//! An entry is one line of at most [`MAX_LINE_CHARS`] characters (reference 01.5); longer ones are truncated, and line
+//! breaks and other control characters become spaces, so that no library can forge a line of another component. What
+//! libraries and applications print to standard output and standard error goes directly to the Cluster service, which
+//! holds the other end of those pipes; it never crosses this module.
 #![forbid(unsafe_code)]
 
 use crate::protocol::Level;

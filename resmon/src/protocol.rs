@@ -1,14 +1,13 @@
-//! What the Cluster service and a Resource Monitor say to each other.
+//! The protocol between the Cluster service and a Resource Monitor.
 //!
 //! The service starts a monitor with `--connect ADDRESS` and a one-time token in the environment variable
-//! [`TOKEN_VARIABLE`]. The monitor connects to that loopback address, says [`FromMonitor::Hello`] with the token, and
-//! hears [`ToMonitor::Welcome`]. From then on both sides send frames whenever they have something to say: see [`FRAMES`].
+//! [`TOKEN_VARIABLE`]. The monitor connects to that loopback address, sends [`FromMonitor::Hello`] with the token, and
+//! receives [`ToMonitor::Welcome`]. From then on both sides send frames at any time: see [`FRAMES`].
 //!
-//! The service asks for entry points with [`ToMonitor::Call`]; what becomes of a resource it hears as
-//! [`FromMonitor::Status`]. Each call carries a *generation*; every status repeats the generation of the call that it
-//! belongs to, so that an answer to an older call can be told from one to the present call. The monitor is the judge of a
-//! resource: when an entry point fails, times out or reports nonsense, it calls Terminate itself and then reports
-//! [`Status::Failed`] with the cause, so `Failed` always means: terminated already.
+//! The service requests entry point calls with [`ToMonitor::Call`] and receives the results as [`FromMonitor::Status`].
+//! Each call carries a *generation*, which its statuses echo, so stale responses can be recognized. The monitor decides
+//! when a resource has failed: if an entry point fails, times out or makes an invalid report, it calls Terminate and
+//! then reports [`Status::Failed`] with the cause. So `Failed` always means already terminated.
 //!
 //! The protocol knows nothing of policy: whether a failed resource restarts or fails over is decided in the service.
 

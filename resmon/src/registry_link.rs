@@ -1,8 +1,8 @@
-//! The way to the cluster registry: questions of this process, answered by the Cluster service.
+//! Cluster registry access: requests from this process to the Cluster service.
 //!
-//! A library that calls ClusterReg*, or the monitor's own default processing of control codes, waits here on its own thread
-//! until the answer comes. Nobody waits for ever: past [`ANSWER_LIMIT`] the call ends with ERROR_TIMEOUT, and when the
-//! connection ends all of them end at once.
+//! A library calling ClusterReg*, or the monitor's default control code processing, blocks its own thread here until
+//! the response arrives. After [`ANSWER_LIMIT`] the call fails with ERROR_TIMEOUT, and if the connection closes all
+//! waiting calls fail at once.
 #![forbid(unsafe_code)]
 
 use std::collections::HashMap;

@@ -1,6 +1,6 @@
-//! Status reports: what a library can say through SetResourceStatus, and what it hears (reference 1.4, 2.1).
+//! Status reports: the arguments and results of SetResourceStatus (reference 1.4, 2.1).
 //!
-//! The numbers of the C interface become these types at the border; a number that is no state of a resource stays visible as
+//! The numbers of the C interface become these types at the boundary; an invalid resource state is preserved as
 //! [`Reported::Nonsense`], so that the library can be blamed for it.
 #![forbid(unsafe_code)]
 

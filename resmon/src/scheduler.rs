@@ -1,7 +1,7 @@
 //! The scheduler: one thread that sleeps until the next thing is due, for all resources and for the monitor itself.
 //!
-//! It only wakes: what is to be done is found out by whoever is woken, from its own state. So an entry that is too early, or
-//! that comes twice, does no harm, and foreign code never runs on this thread.
+//! It only sends wake-ups; each recipient works out what to do from its own state. So an early or duplicate entry is
+//! harmless, and foreign code never runs on this thread.
 #![forbid(unsafe_code)]
 
 use std::sync::{Condvar, Mutex, PoisonError};

@@ -1,9 +1,9 @@
-//! What depends on the system that the monitor runs on: the types that are built in, the guard of applications, and how
-//! paths of the Cluster service are written.
+//! Platform-specific parts of the monitor: built-in types, the application guard, and translation of the Cluster
+//! service's paths.
 //!
-//! The service runs on Linux or macOS. A monitor of the same system has the built-in types; a monitor that is a Windows
-//! program (under Wine) hosts Windows DLLs, and has the one built-in type that needs Windows, Generic Service. The service speaks of files in its own words, `/dir/file`;
-//! Wine shows the whole file system of the host as drive `Z:`.
+//! The service runs on Linux or macOS. A native monitor has the built-in types; a Windows monitor (under Wine) hosts
+//! Windows DLLs, and has the one built-in type that needs Windows, Generic Service. The service uses paths like
+//! `/dir/file`; Wine shows the whole file system of the host as drive `Z:`.
 #![forbid(unsafe_code)]
 
 pub(crate) use system::{built_in, opening, own_path, private_file, process_number, settle};

@@ -1,7 +1,6 @@
-//! The timetable: who wants to be woken when. One thread sleeps for everybody, so that a hundred resources need no timers.
+//! The timetable of wake-ups. One thread serves them all, so a hundred resources need no timers.
 //!
-//! Whoever has something to wait for has one entry at most; setting it again replaces it. The entries are kept in the order
-//! of their times.
+//! Each waiter has at most one entry; setting it again replaces it. Entries are ordered by time.
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,8 @@
-//! The watchdog: which calls into resource libraries are under way, since when, and for how long they may take.
+//! The watchdog: tracks in-progress library calls, their start times and their time limits.
 //!
-//! A thread inside a library cannot be ended. So the monitor only says, once per call, that the call is past its
-//! DeadlockTimeout; the Cluster service kills the monitor (reference 01.7). A call that returns, but took more than
-//! [`SLOW_CALL_MS`], is a fault of performance and is told too. Times are milliseconds; this module knows no clock.
+//! A thread inside a library cannot be killed. So the monitor only reports, once per call, that DeadlockTimeout has
+//! passed; the Cluster service then kills the monitor (reference 01.7). A call that returns after more than
+//! [`SLOW_CALL_MS`] is reported as slow. Times are milliseconds; this module reads no clock.
 #![forbid(unsafe_code)]
 
 use std::collections::BTreeMap;

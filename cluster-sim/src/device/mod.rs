@@ -1,8 +1,8 @@
 //! A quorum device: a disk or a share that every machine can reach, as long as its storage path is not cut.
 //!
-//! Three things lie on it, and each is changed as one atomic write: the [`Record`] of who has reserved it, the ownership
-//! [`Epoch`] of the witness, and the witness's stores, one per line of descent, voter id and epoch. The rules of the reservation are in
-//! [`reservation`]; what a machine does with the device, and when, is the world's business.
+//! It holds three things, each updated atomically: the reservation [`Record`], the witness's ownership [`Epoch`], and
+//! the witness's stores, one per lineage, voter id and epoch. The reservation rules are in [`reservation`]; the world
+//! decides how and when a machine uses the device.
 
 pub mod reservation;
 

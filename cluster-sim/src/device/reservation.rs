@@ -1,10 +1,9 @@
-//! Who has reserved a device: the rules of reference 07.4 as the built-in resource types keep them, for virtual time.
+//! Device reservation in virtual time: the rules of reference 07.4 as the built-in resource types implement them.
 //!
-//! The holder raises a counter in the record once per interval. A challenger only watches: when the counter stands still
-//! for more than two intervals and a third, the holder is dead or cut off, and the challenger takes the device. A holder
-//! that could not defend for two intervals counts itself as the loser, before anybody can have taken the device from it.
-//! Every change names the serial number of the record that it was decided on, and is refused when that is not the present
-//! one.
+//! The holder increments a counter in the record once per interval. A challenger only watches: if the counter is
+//! unchanged for more than two and a third intervals, the holder is dead or cut off, and the challenger takes the
+//! device. A holder that fails to defend for two intervals considers the device lost, before anyone can have taken it.
+//! Every change is a compare-and-swap on the record's serial number.
 
 use cluster_engine::NodeId;
 

@@ -1,5 +1,5 @@
-//! `acknowledged_is_kept`: what a client was told is done, is done for ever, and whoever asks afterwards for what is true
-//! now sees it, at whichever node. Forced quorum is the one exception: it may lose what others acknowledged.
+//! `acknowledged_is_kept`: an acknowledged change is never lost, and every later linearizable read sees it, on any
+//! node. Forced quorum is the one exception: it may lose what other nodes acknowledged.
 
 use clusreg::VecMap;
 use cluster_engine::Lineage;

@@ -1,9 +1,9 @@
-//! `majority_keeps`: a majority that hears each other keeps its resources when one node dies. No node of it loses its lease
-//! (event 1177) before the next leader is there.
+//! `majority_keeps`: a connected majority keeps its resources when one node dies. None of its nodes loses its lease
+//! (event 1177) before the next leader is elected.
 //!
-//! Where more goes wrong at about the same time, nothing is promised: wires that are cut, lose messages or are slow, frozen
-//! services, disks that are too slow for three writes within a lease, a second death. Nor is it where a quorum device has a
-//! vote: it takes longer to win than a lease lasts. So the promise is looked at in storms where nothing but that happens.
+//! This is not guaranteed under concurrent faults: cut, lossy or slow links, frozen services, disks too slow for three
+//! writes within a lease, or a second crash. Nor is it when a quorum device votes, since arbitration outlasts a lease.
+//! So it is checked only in storms without these.
 
 use std::collections::VecDeque;
 

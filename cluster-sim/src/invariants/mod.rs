@@ -1,4 +1,4 @@
-//! The promises, one per file, each with the sentence that states it. Checked after every step of a storm.
+//! The invariants, one per file, each stated in a sentence. Checked after every step of a storm.
 
 pub mod acknowledged_is_kept;
 pub mod dependency_order;

@@ -1,5 +1,5 @@
-//! `one_quorum`: never two quorate sides, unless quorum was forced. Within one line of descent no place of the log is
-//! committed with two different entries, and no two nodes lead in the same term.
+//! `one_quorum`: never two quorate sides, unless quorum was forced. Within one lineage no log index is committed with
+//! two different entries, and no two nodes lead in the same term.
 
 use clusreg::VecMap;
 use cluster_engine::Lineage;

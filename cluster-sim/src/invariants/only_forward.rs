@@ -1,6 +1,6 @@
-//! `only_forward`: the applied index and cluster time of a node never go back within one life of its service;
-//! the term, the commit index and the confirmed promises of a store never go back within one life of the store; nor do the
-//! generation of a resource and the ownership epoch of a device that was not wiped.
+//! `only_forward`: these never decrease: a node's applied index and cluster time (corrections aside) within one
+//! incarnation; a store's term, commit index and confirmed promises within its lifetime; a resource's generation; and
+//! the ownership epoch of a device that was not wiped.
 
 use clusreg::{SharedMap, VecMap};
 use cluster_engine::replica::VoterId;

@@ -1,5 +1,5 @@
-//! `owner_durable`: ownership that a node acted on survives. Nodes act for a group in the order of the log: when another
-//! node acts for it, it does so by a later entry than the one before, whatever crashed meanwhile.
+//! `owner_durable`: ownership that a node acted on is durable. Nodes act for a group in log order: each acts on a later
+//! entry than the previous node did, despite any crashes in between.
 
 use clusreg::VecMap;
 use cluster_engine::{Guid, Lineage, NodeId};

@@ -1,5 +1,5 @@
-//! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout together, as long as its node
-//! is awake and has quorum. Resources that somebody else hosts may go on for ever, as long as they report progress.
+//! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout together, as long as its
+//! node is awake and has quorum. Externally hosted resources may stay pending as long as they report progress.
 
 use clusreg::VecMap;
 use cluster_engine::state::NodeState;

@@ -1,5 +1,5 @@
-//! `refusal_changes_nothing`: a write that was refused is never there, on any node, however late. Whoever is refused may ask
-//! again without a look.
+//! `refusal_changes_nothing`: a refused write never appears on any node, however late. The client may retry without
+//! checking first.
 
 use clusreg::{VecMap, VecSet};
 use cluster_engine::NotDone;

@@ -1,5 +1,5 @@
-//! `same_state`: all nodes of a line of descent tell the same replicated notices at the same place of the log, and when
-//! everything has settled they have the same state.
+//! `same_state`: all nodes of a lineage emit the same replicated notices at the same log position, and have the same
+//! state once everything has settled.
 
 use std::sync::Arc;
 

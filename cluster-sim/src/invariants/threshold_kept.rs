@@ -1,6 +1,6 @@
 //! `threshold_kept`: within RestartPeriod a resource is restarted no more often than RestartThreshold says, and within
-//! FailoverPeriod a group fails over no more often than FailoverThreshold says. Counted in the world's time, from what the
-//! cluster tells, until the past of a resource is forgotten because somebody acted or it is in a new place.
+//! FailoverPeriod a group fails over no more often than FailoverThreshold says. Counted in world time from the
+//! cluster's notices, until an intervention or a move resets the resource's history.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,4 @@
-//! Which wires and storage paths a script has cut: two lanes that say in which parts the nodes are.
+//! The links and storage paths a script has cut: two lanes that show how the nodes are partitioned.
 
 use clusreg::VecSet;
 

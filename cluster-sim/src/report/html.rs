@@ -1,7 +1,7 @@
-//! A page for people: each scenario, or the log of a real cluster, drawn as on the dashboard, and below it a table of all that was told.
+//! An HTML report: each scenario, or a real cluster's log, drawn as on the dashboard, above a table of all entries.
 //!
-//! The page is one file that opens from disk: the drawing of the dashboard is inside, as a script and a style, and nothing is
-//! fetched from anywhere. A program that was built without the dashboard has no drawing; then the table tells all.
+//! The page is one self-contained file that opens from disk: it embeds the dashboard's drawing script and style, and
+//! fetches nothing. A build without the dashboard produces only the table.
 
 use std::fmt::Write as _;
 

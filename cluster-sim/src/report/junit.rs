@@ -1,7 +1,7 @@
-//! JUnit XML: what services that run tests read.
+//! JUnit XML, for CI services.
 //!
-//! One suite, one case for each scenario. A scenario that went otherwise than it says is a failure, a file that cannot be
-//! understood an error. There are no durations: a story's time is virtual, or that of its own waits.
+//! One suite, with one case per scenario. An unmet expectation is a failure; an unparsable file is an error. There are
+//! no durations: a scenario's time is virtual, or set by its own waits.
 
 use std::io;
 

@@ -1,8 +1,8 @@
-//! What the simulator has found out, as text for people and for programs.
+//! Simulator results, as text for people and for programs.
 //!
-//! Takes what [`scenario::run`](crate::scenario::run) and [`storm::run`](crate::storm::run) answer and returns strings;
-//! files and terminals belong to the callers. The same input gives the same bytes: no time of day, no speed, no path
-//! of this machine unless the caller named a file by it.
+//! Takes the results of [`scenario::run`](crate::scenario::run) and [`storm::run`](crate::storm::run) and returns
+//! strings; files and terminals are left to the callers. The same input gives the same bytes: no time of day, no speed,
+//! no path of this machine unless the caller named a file by it.
 //!
 //! | module | what it makes |
 //! |---|---|

@@ -1,6 +1,7 @@
-//! What the drawing of the dashboard has to know of a story, as JSON.
+//! The scenario data that the dashboard's drawing needs, as JSON.
 //!
-//! The drawing itself is part of `web-ui` (`src/report`), where the same names are read. Times are ms since the story began.
+//! The drawing itself is part of `web-ui` (`src/report`), which reads the same names. Times are ms since the scenario
+//! began.
 
 use serde_json::{Value, json};
 

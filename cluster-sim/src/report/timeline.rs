@@ -1,9 +1,8 @@
-//! The timeline of a scenario: for each node and each group, what it was when.
+//! The timeline of a scenario: the state of each node and group over time.
 //!
-//! How things stood at `begin` was noted by the stage; what changes after that stands in the log. A node's lane says what
-//! people see who stand beside it (its service runs, is frozen, has quorum), a group's lane who owns it and in which state
-//! it is. Where quorum matters there are more: who has a vote, where the witness votes, which wires and storage paths are
-//! cut. Nothing here asks on which stage the story was played.
+//! The stage records the state at `begin`; later changes come from the log. A node's lane shows its observable state
+//! (running, frozen, quorate), a group's lane its owner and state. Where quorum matters, further lanes show the votes,
+//! the witness host, and cut links and storage paths. Nothing here depends on which stage ran the scenario.
 
 use clusreg::VecMap;
 

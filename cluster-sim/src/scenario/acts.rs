@@ -1,4 +1,4 @@
-//! What a script asks for and does, in the words of the engine and of the simulated world.
+//! Translates script actions into engine commands and operations on the simulated world.
 
 use clusreg::{Value, ValueType};
 use cluster_engine::NodeId;

@@ -1,7 +1,7 @@
-//! The log of a story while it grows.
+//! The log of a running scenario.
 //!
-//! An entry for each thing that is done, each answer worth knowing, and each notice of level information and above. What
-//! all nodes tell alike is kept once; what a node tells of itself bears its name. Times count from `begin`.
+//! It has an entry for each action, each notable response, and each notice at information level or above. Replicated
+//! notices appear once; local ones carry the node's name. Times are relative to `begin`.
 
 use clusreg::VecSet;
 use cluster_engine::{ArbitrationStep, Level, LogPlace, NotDone, Notice, Time};

@@ -1,8 +1,8 @@
-//! What a log consists of: acts, answers, and what the nodes tell, each with its time.
+//! Log entries: timestamped actions, responses and notices.
 //!
 //! A stage collects entries in a [`Diary`](super::Diary); people read them as lines, timelines are drawn from them. The
 //! lines have one fixed layout: a time in seconds since `begin`, then `> act`, `< answer`, or component, event and
-//! sentence; sentences that give reasons stand indented below.
+//! sentence; reasons are indented below.
 
 use cluster_engine::{ArbitrationStep, Notice, Subject};
 

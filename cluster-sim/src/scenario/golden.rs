@@ -1,4 +1,4 @@
-//! The expected log below a scenario: where it stands, and how it differs.
+//! The expected log below a scenario: locating and diffing it.
 
 /// Stands alone on a line, between the script and the expected log.
 pub const MARK: &str = "---";

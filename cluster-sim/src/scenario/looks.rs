@@ -1,4 +1,4 @@
-//! What is true in the simulated world.
+//! Queries on the simulated world.
 
 use cluster_engine::state::{ClusterState, NodeState};
 use cluster_engine::{Guid, NodeId};

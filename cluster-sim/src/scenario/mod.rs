@@ -1,8 +1,8 @@
 //! Scenarios: documentation that runs.
 //!
-//! A scenario file tells a story about a cluster: what it is made of, what happens to it, what is expected. Below a line
-//! `---` stands the log of it, line by line as a person would want to read it. [`run`] plays the story in the simulated
-//! world, holds every expectation and every promise of [`invariants`](crate::invariants) against it, and compares the log.
+//! A scenario file describes a cluster, what happens to it, and what is expected. Its human-readable log follows a
+//! `---` line. [`run`] plays the scenario in the simulated world, checks every expectation and all
+//! [`invariants`](crate::invariants), and compares the log.
 //!
 //! ```text
 //! # The owner of a group dies; another node takes it over.
@@ -18,11 +18,11 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`script`] | what a scenario says |
+//! | [`script`] | the parsed scenario |
 //! | `parse`, `words` | reading it |
 //! | `stage` | playing it, on any [`Stage`] |
-//! | `diary`, [`entry`], [`opening`] | what was told of it, and how things stood at the beginning |
-//! | `simulated`, `acts`, `looks`, `rest` | the stage that is a simulated world: what is done to it, what is true in it, when it is at rest |
+//! | `diary`, [`entry`], [`opening`] | its log and initial state |
+//! | `simulated`, `acts`, `looks`, `rest` | the simulated stage: actions, queries, and whether it has settled |
 //! | [`golden`] | the expected log |
 
 mod acts;

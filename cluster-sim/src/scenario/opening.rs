@@ -1,4 +1,4 @@
-//! How things stand when a story begins: what a timeline starts from.
+//! A scenario's initial state, from which a timeline starts.
 
 use cluster_engine::state::ResourceState;
 

@@ -1,7 +1,7 @@
 //! Reading a scenario: one pass, one table of verbs.
 //!
-//! A line is a verb and its words, or the name of a resource and what it does from now on. Every verb stands in [`VERBS`]
-//! with its form; an error names line and column and shows the form, an unknown word shows all verbs.
+//! A line is a verb and its arguments, or a resource name and its behaviour from now on. [`VERBS`] lists every verb
+//! with its syntax. An error gives the line, column and syntax; for an unknown word it lists all verbs.
 
 mod acts;
 mod conditions;

@@ -1,4 +1,4 @@
-//! Is the simulated world at rest? If not, what is under way, in words.
+//! Whether the world has settled and, if not, what is pending.
 
 use clusreg::VecSet;
 use cluster_engine::quorum::{self, Standing, WitnessAccess};

@@ -1,7 +1,7 @@
-//! What a scenario says, after it was read and before anything happens: a list of steps.
+//! A parsed scenario: a list of steps.
 //!
-//! A script knows names, times and states, and nothing of how they come about. Whoever can play it implements
-//! [`Stage`](super::Stage): the simulated world does, and a laboratory of real processes can.
+//! A script holds names, times and states, but not how they come about. Anything that implements
+//! [`Stage`](super::Stage) can play it: the simulated world, or a lab of real processes.
 
 use cluster_engine::quorum::Witness;
 use cluster_engine::{ArbitrationStep, Millis};

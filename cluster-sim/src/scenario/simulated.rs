@@ -1,4 +1,4 @@
-//! The stage that is a simulated world. Every promise is checked after every step of it.
+//! The simulated stage. Every invariant is checked after every step.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Playing a script: the steps one after the other, on whatever stage there is.
+//! Plays a script step by step on any stage.
 
 use cluster_engine::{Millis, NotDone};
 

@@ -1,4 +1,4 @@
-//! A line as words, and reading them one after the other with errors that say what was expected.
+//! Splits a line into words and reads them in order, with errors that say what was expected.
 
 use cluster_engine::Millis;
 use cluster_engine::quorum::Witness;

@@ -1,4 +1,4 @@
-//! What happens to a cluster in a storm, as data: it can be drawn, written down, left out and played again.
+//! A storm's actions as data, so that they can be generated, recorded, omitted and replayed.
 
 use std::fmt;
 

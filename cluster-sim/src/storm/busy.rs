@@ -1,5 +1,5 @@
-//! A busy cluster of five nodes and a disk witness, for measuring how fast the simulator is. Every promise is checked, as
-//! in a storm, and nothing goes wrong.
+//! A busy cluster of five nodes and a disk witness, for measuring simulator speed. Every invariant is checked, as in a
+//! storm, and there are no faults.
 
 use cluster_engine::NodeId;
 use cluster_engine::quorum::Model;

@@ -1,4 +1,4 @@
-//! Drawing what happens next in a storm.
+//! Picks a storm's next random action.
 
 use cluster_engine::call::MonitorKey;
 use cluster_engine::quorum::{HYBRID_SIZE, LEGACY_SIZE, Model, Witness};

@@ -1,4 +1,4 @@
-//! Kinds of storms: what a rule needs to be tried hard.
+//! Kinds of storms, each designed to stress some rule.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,7 +1,7 @@
 //! A storm: a safety phase with faults on, then a liveness phase with faults off.
 //!
-//! What happens in the safety phase is drawn while it runs, and written down. The list can be played again, also with
-//! parts left out: that is how [`shrink`] finds out what of a storm was needed to break a promise.
+//! The safety phase's actions are generated and recorded as it runs. The list can be replayed with parts omitted, which
+//! is how [`shrink`] finds the actions needed to violate an invariant.
 
 mod act;
 pub mod busy;

@@ -1,7 +1,7 @@
 //! A storm as a scenario file, for people: the same cluster, the same acts at the same times.
 //!
-//! What the language of scenarios cannot say (weather, clocks, a device that is full) stands in comments. The promise is
-//! certain to be broken only by the storm itself, whose line stands at the top: a scenario draws other delays.
+//! Anything the scenario language cannot express (weather, clocks, a full device) becomes a comment. A scenario draws
+//! different delays, so only the storm itself, whose command is at the top, is sure to reproduce the violation.
 
 use std::fmt::Write as _;
 

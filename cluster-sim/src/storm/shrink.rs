@@ -1,9 +1,8 @@
-//! Finding a shorter storm that breaks the same promise.
+//! Finds a shorter storm that violates the same invariant.
 //!
-//! The acts of the safety phase are a list. Parts of it are left out (delta debugging: halves, quarters, ... single acts),
-//! the storm is played again, and what is not needed to break the promise stays out. The same goes for nodes, groups,
-//! resources and everything that the weather does. Every attempt is a run of its own with the same seed, so what is found
-//! breaks the promise again each time it is played.
+//! The storm is replayed with some safety-phase actions removed (delta debugging: halves, quarters, ... single
+//! actions), and those not needed for the violation stay out. The same goes for nodes, groups, resources and all
+//! weather effects. Each attempt is a separate run with the same seed, so the result always reproduces the violation.
 
 use super::{Outcome, Run, Settings, Timed, play};
 use crate::sabotage::Sabotage;

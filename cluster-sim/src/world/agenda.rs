@@ -1,4 +1,4 @@
-//! What will happen in a world: by time, and within a millisecond in the order in which it was planned.
+//! A world's event queue, ordered by time and, within a millisecond, by insertion.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -1,4 +1,4 @@
-//! What engines want done, and how the world does it: writes, messages, calls to resources, replies.
+//! Executes engine effects in the world: writes, messages, resource calls, replies.
 
 use cluster_engine::call::{EntryPoint, MonitorKey, Status};
 use cluster_engine::replica::{EntryBody, Write};

@@ -1,7 +1,7 @@
-//! Facts for the invariants: what was true when something was done, written down at that moment.
+//! Facts for the invariants, recorded at the moment of each action.
 //!
-//! An invariant sees the world between two steps. What a node knew when it issued a call, or which entries became durable
-//! as committed, would have to be guessed then; so the world notes it.
+//! An invariant sees the world only between steps, so the world records what it would otherwise have to guess: what a
+//! node knew when it issued a call, and which entries became durable as committed.
 
 use cluster_engine::call::EntryPoint;
 use cluster_engine::replica::VoterId;

@@ -1,4 +1,4 @@
-//! What will happen in a world, and how it happens: messages arrive, writes become durable, monitors report.
+//! World events and their handling: messages arrive, writes become durable, monitors report.
 
 use cluster_engine::call::{MonitorKey, Status};
 use cluster_engine::{Engine, Event, Guid, Millis, NodeId, PeerMessage, Time};

@@ -1,6 +1,6 @@
-//! Resources that are not simulated: their calls go to whoever hosts them, who reports what became of each.
+//! Resources that are not simulated: their calls go to an external host, which reports each outcome.
 //!
-//! The world keeps its own books of them as of all others (what runs where), so that every invariant holds for them too.
+//! The world tracks where they run like any other resource, so every invariant covers them too.
 
 use cluster_engine::call::{EntryPoint, MonitorKey, Status};
 use cluster_engine::{Event, Guid, NodeId, Time};

@@ -1,4 +1,4 @@
-//! How services of machines live and die: started, killed, frozen, stopped, forced, and joined anew.
+//! The life cycle of a machine's service: start, kill, freeze, stop, force quorum, rejoin.
 
 use cluster_engine::replica::{Stored, VoterId};
 use cluster_engine::state::{Answer, Command, FunctionalLevel};

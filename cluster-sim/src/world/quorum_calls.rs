@@ -1,8 +1,8 @@
-//! What the monitors of a machine do with a quorum device: fight for it, defend it, give it up.
+//! How a machine's monitors arbitrate for, defend and release a quorum device.
 //!
-//! Arbitrate and Online want the same thing, the reservation of the device, and the one that comes second finds it held.
-//! Whoever asked is told when it is lost: the service by QUORUM_RESOURCE_LOST, the resource by failing. All of it happens
-//! in the monitor, so it goes on while the service is frozen and ends with the monitor.
+//! Arbitrate and Online both reserve the device; whichever comes second finds it already held. A loss is reported to
+//! the requester: to the service by QUORUM_RESOURCE_LOST, to the resource as a failure. All this runs in the monitor,
+//! so it continues while the service is frozen and ends with the monitor.
 
 use cluster_engine::call::{Cause, EntryPoint, MonitorKey, Status};
 use cluster_engine::{ArbitrationStep, Component, Event, Guid, Level, Millis, NodeId, Notice, Subject};

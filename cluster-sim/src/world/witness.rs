@@ -1,9 +1,9 @@
 //! The service's side of a quorum device: the witness's store, with rules R1, R2, R3 and R6 of docs/witness.md.
 //!
-//! What waits is done together, as the service does it: everything is written with one flush, then the ownership is read
-//! anew, and only then is anything said. Each of the two takes the device a while. A service that is frozen does nothing of
-//! it; what it had given to the device before reaches the device all the same. When the ownership file names another epoch,
-//! or cannot be read, the instance ends at once and nothing is acknowledged.
+//! As in the service, pending work is batched: everything is written with one flush, ownership is re-read, and only
+//! then is anything sent. Both operations take time. A frozen service does none of this, but writes it already issued
+//! still reach the device. If the ownership file names another epoch or is unreadable, the instance stops at once and
+//! nothing is acknowledged.
 
 use std::collections::VecDeque;
 

@@ -1,8 +1,8 @@
-//! From a library into the monitor: SetResourceStatus, LogEvent, SignalFailure, QuorumResourceLost and the rest of the
+//! Library-to-monitor callbacks: SetResourceStatus, LogEvent, SignalFailure, QuorumResourceLost and the rest of the
 //! callback table (reference 01.4 to 01.6).
 //!
-//! Each of these may be called on any thread of the library at any time, with any argument. The handle is looked up first;
-//! a bad one is refused and logged, and a panic of our own code ends here.
+//! Each of these may be called on any thread of the library at any time, with any argument. The handle is looked up
+//! first; a bad one is refused and logged, and a panic in our code is caught here.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;

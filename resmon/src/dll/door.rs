@@ -1,10 +1,10 @@
-//! The one door from the monitor into a library: every entry point of every resource passes here.
+//! The single gateway from the monitor into a library: every entry point call passes through here.
 //!
-//! A [`LoadedType`] stands for one resource type whose table was accepted. It knows which version of the interface the type
-//! speaks and hides the difference. What a library answers is checked before anybody sees it: a NULL instance is a refusal, a
-//! length beyond the buffer is a lie. Nothing here catches a crash; a fault of foreign code ends the monitor by design.
+//! A [`LoadedType`] is a resource type whose table was accepted. It hides the differences between interface versions. A
+//! library's results are validated before use: a NULL instance is a refusal, and a length beyond the buffer is invalid.
+//! Crashes are not caught; a fault in foreign code ends the monitor by design.
 //!
-//! Not here: which call may run beside which ([`instance`](crate::instance)) and how long it may take
+//! Not here: which calls may overlap ([`instance`](crate::instance)) and how long they may take
 //! ([`watchdog`](crate::watchdog)).
 
 use std::cell::RefCell;

@@ -1,7 +1,7 @@
-//! Handles: the numbers by which libraries name what belongs to the monitor.
+//! Handles: the numbers by which libraries refer to the monitor's objects.
 //!
-//! A handle is never a pointer. Whatever number a library passes is looked up here, so a handle that was never given out
-//! ("scribbled") or whose object is gone ("stale") is recognised, refused and logged. Numbers are never used twice, so a
+//! A handle is never a pointer. Whatever number a library passes is looked up here, so a handle that was never issued
+//! ("scribbled") or whose object is gone ("stale") is recognised, refused and logged. Numbers are never reused, so a
 //! stale handle cannot hit the next object.
 #![forbid(unsafe_code)]
 

@@ -1,9 +1,9 @@
 //! From a library into the monitor: the cluster registry and events of the host table.
 //!
-//! A key is a path with a number; each call on it becomes a question to the Cluster service, and the calling thread waits for
-//! the answer (reference 06.3). An event is an object of ours, on every platform: a library makes it, hands it over as the
-//! EventHandle of Online, and signals it when the resource fails later. Rights asked for when a key is opened are not
-//! enforced: all libraries of a monitor run with the same rights anyway.
+//! A key is a path with a number; each call on it becomes a request to the Cluster service, and the calling thread
+//! waits for the response (reference 06.3). An event is an object of ours, on every platform: a library creates it,
+//! returns it as the EventHandle of Online, and signals it when the resource fails later. Rights requested when a key
+//! is opened are not enforced: all libraries of a monitor run with the same rights anyway.
 #![forbid(unsafe_code)]
 
 use std::cell::Cell;

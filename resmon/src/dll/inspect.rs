@@ -1,8 +1,8 @@
-//! Looking at a library without opening any resource: exports, resource types, versions, tables.
+//! Inspecting a library without opening any resource: exports, resource types, versions, tables.
 //!
-//! A library does not tell which types it has: its Startup accepts a name or not. So names are tried. Libraries made with
-//! `resapi::export!` also export [`TYPES_EXPORT`], a list of them. All of this runs foreign code, in a monitor that is
-//! started for it and thrown away.
+//! A library does not list its types: its Startup only accepts or rejects a name, so names are probed. Libraries made
+//! with `resapi::export!` also export [`TYPES_EXPORT`], a list of them. All of this runs foreign code, in a throwaway
+//! monitor.
 
 use std::ptr;
 use std::sync::Arc;

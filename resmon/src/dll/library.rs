@@ -1,7 +1,7 @@
-//! Loading a native library: finding the file, seeing what it is, and its two exports.
+//! Loading a native library: finding the file, identifying it, and resolving its two exports.
 //!
-//! This is the only file that names libloading. A library is never unloaded: threads of its own may still run in it. What
-//! is wrong with a file is said in words that name the file and the remedy, with the Win32 code that Windows has for it.
+//! This is the only file that uses libloading. A library is never unloaded: threads of its own may still run in it.
+//! Errors give the file, the remedy and the matching Win32 code.
 
 #[cfg(any(test, not(windows)))]
 use std::ffi::{OsStr, OsString};

@@ -1,12 +1,12 @@
-//! The border to resource libraries: the only place of the monitor with `unsafe` code.
+//! The boundary to resource libraries: the only part of the monitor with `unsafe` code.
 //!
-//! A resource library is foreign code that was written against the C interface of `resapi.h`. There is one door in each
-//! direction. From the monitor into a library it is [`door`], over a library that [`library`] has loaded and [`provider`]
-//! has started. From a library into the monitor it is [`callbacks`] (status, log, failure) and [`host`] (cluster registry,
-//! events); both believe nothing that a library hands them before [`handles`] has found it alive.
+//! A resource library is foreign code written against the C interface of `resapi.h`. There is one gateway in each
+//! direction. From the monitor into a library it is [`door`], over a library that [`library`] has loaded and
+//! [`provider`] has started. From a library into the monitor it is [`callbacks`] (status, log, failure) and [`host`]
+//! (cluster registry, events); neither trusts a library's input until [`handles`] has validated it.
 //!
-//! A fault of foreign code (a wild pointer, an abort) ends this process, by design: that is why a monitor is a process of
-//! its own (reference 01.1). What a library does wrong *within* the interface is refused and logged with its name.
+//! A fault in foreign code (a wild pointer, an abort) ends this process, by design: that is why a monitor is a separate
+//! process (reference 01.1). Misuse *within* the interface is refused and logged with the library's name.
 #![allow(unsafe_code)]
 
 use std::sync::{Arc, OnceLock};

@@ -1,8 +1,9 @@
-//! Providers: where entry tables come from. A library that was loaded is one; the types built into the monitor are another.
+//! Providers: where entry tables come from. A library that was loaded is one; the types built into the monitor are
+//! another.
 //!
-//! `Startup` is called once per type in this process (reference 01.2), whatever happens at the same time: the first thread that
-//! wants a type loads it, the others wait for the outcome. What was loaded stays; what failed is tried again when it is wanted
-//! again, so that a user can repair a file without a restart.
+//! `Startup` is called once per type in this process (reference 01.2), even under concurrency: the first thread to need
+//! a type loads it while the others wait. A loaded type stays loaded; a failed load is retried on next use, so a user
+//! can repair a file without a restart.
 
 use std::collections::BTreeMap;
 use std::ptr;

@@ -1,9 +1,8 @@
-//! What only a monitor that is a Windows program has: events that are handles of the system, and last words of a crash.
+//! Windows-only parts of the monitor: system event handles and crash reports.
 //!
-//! A real resource DLL makes the EventHandle of Online with `CreateEvent` of kernel32, not with the host table. A thread
-//! waits for it, as long as the resource is online. When a fault of a DLL ends the process, a line on standard error says
-//! what the fault was and in which module; the Cluster service carries it into the cluster log, and knows from the record of
-//! calls which entry point of which resource was under way.
+//! A real resource DLL creates Online's EventHandle with kernel32's `CreateEvent`, not the host table. A thread waits
+//! on it while the resource is online. When a DLL crashes the process, a line on standard error names the fault and the
+//! module. The Cluster service copies it to the cluster log, and finds the resource and entry point in the call record.
 
 use std::collections::BTreeMap;
 use std::ptr;

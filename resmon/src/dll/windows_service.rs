@@ -1,4 +1,4 @@
-//! What the built-in type Generic Service needs of Windows: processes that stay the same, the command of a service, and the
+//! Windows support for the built-in Generic Service type: stable process references, a service's command line, and the
 //! program that runs a service under a network name.
 
 use std::ptr;

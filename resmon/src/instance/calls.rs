@@ -1,7 +1,7 @@
 //! The entry points of an instance, as its worker thread calls them, one job after the other.
 //!
-//! Each follows the same four steps: ask the state machine whether the call may begin, leave the lock, call the library under
-//! the eyes of the watchdog, take the lock again and tell the state machine what came back.
+//! Each has four steps: ask the state machine whether the call may begin, release the lock, call the library under the
+//! watchdog, then retake the lock and pass the result to the state machine.
 #![forbid(unsafe_code)]
 
 use std::sync::{Arc, Weak};

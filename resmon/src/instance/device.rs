@@ -1,12 +1,12 @@
-//! The quorum device of an instance: Arbitrate, Release, and giving it up when nobody is left to say so.
+//! The quorum device of an instance: Arbitrate, Release, and automatic release.
 //!
-//! A device that was arbitrated for is defended by the library until Release is called. A node whose Cluster service is
-//! frozen or gone must not go on defending it: another node would never win. So the monitor beside it by itself when the
-//! service has been silent for the length of a lease (see [`Lease`](crate::lease::Lease)), and whenever it has to terminate
-//! the resource for a reason of its own; the service is told that the ownership is lost.
+//! After winning arbitration, the library defends the device until Release is called. A node whose Cluster service is
+//! frozen or gone must stop defending, or no other node could win. So the monitor releases the device itself when the
+//! service has been silent for a lease period (see [`Lease`](crate::lease::Lease)), and whenever it terminates the
+//! resource on its own initiative. It reports the lost ownership to the service.
 //!
-//! Arbitrate may wait for long, and the worker with it. Release and Terminate do not queue behind it: they are called at
-//! once on a thread of their own, and a library that won all the same meanwhile is released again.
+//! Arbitrate may block the worker for a long time. Release and Terminate do not queue behind it but run at once on a
+//! separate thread; if Arbitrate still wins, the device is released again.
 #![forbid(unsafe_code)]
 
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What a library says about its own failures: the last error that it logs while a call of it is under way.
+//! A library's explanation of a failure: the last error that it logs during a call.
 #![forbid(unsafe_code)]
 
 use crate::protocol::Cause;

@@ -1,4 +1,4 @@
-//! What the library of an instance says through its callbacks. Any thread of the library may say it, at any time.
+//! Callbacks from an instance's library, which may arrive on any thread at any time.
 #![forbid(unsafe_code)]
 
 use super::Instance;

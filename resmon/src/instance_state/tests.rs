@@ -1,4 +1,4 @@
-//! Tables for the instance state machine: each case is a story of inputs and the steps that must come of them.
+//! Table tests of the instance state machine: each case lists inputs and the expected steps.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! How the state of a resource is put into words and steps.
+//! Turns a resource's state into messages and steps.
 
 use resapi_sys_mock::codes::win32::{self, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
 

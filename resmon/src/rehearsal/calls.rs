@@ -1,4 +1,4 @@
-//! The entry points of an instance, each on a thread of its own, and what becomes of their answers.
+//! Calls an instance's entry points, each on its own thread, and handles the results.
 #![forbid(unsafe_code)]
 
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! What all resources of one cluster share, and the way to it from libraries, whose functions carry no context.
+//! State shared by a cluster's resources, and how library calls, which carry no context, find it.
 //!
-//! A resource's key is known to its library as `@7\Resources\...`: the number names the instance, and by it the cluster that has to
-//! answer.
+//! A library sees its resource's key as `@7\Resources\...`: the number identifies the instance, and so the cluster that
+//! must respond.
 #![forbid(unsafe_code)]
 
 use std::cell::RefCell;

@@ -1,4 +1,4 @@
-//! One resource on one node: what is asked of it, what it tells, and when it wants to be looked at again.
+//! One resource on one node: its requests, its reports and its next deadline.
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, VecDeque};

@@ -1,14 +1,13 @@
 //! A rehearsal: what a Resource Monitor does with resources, without a process, a connection or a clock of its own.
 //!
-//! Tests of resource types host the real code of a type here, in the program of the test, and move the time on themselves. The
-//! libraries are called through the same door as in a monitor, what they say arrives through the same callbacks, and
-//! `InstanceState` and `PollClock` judge it. What a process is needed for is missing: a
-//! library that crashes takes the test along, and a thread that never returns stays behind.
+//! Resource type tests host the type's real code in the test process and advance time themselves. Libraries use the
+//! same gateway and callbacks as in a monitor, and `InstanceState` and `PollClock` evaluate their reports. There is no
+//! process isolation: a crashing library takes the test down, and a thread that never returns is leaked.
 //!
 //! - [`Library`] is where a type comes from: this program, or a file.
-//! - [`Instance`] is one resource on one node. Each of its calls has a thread; [`Instance::is_busy`] says whether real time is
-//!   needed for it, and only when nobody is busy may whoever hosts them move the virtual time on.
-//! - [`Hub`] belongs to one cluster: what its libraries ask of the registry, and a sign whenever something has happened.
+//! - [`Instance`] is one resource on one node. Each of its calls has a thread; [`Instance::is_busy`] says whether real
+//!   time is needed for it, and the host may advance virtual time only when no instance is busy.
+//! - [`Hub`] belongs to one cluster: its libraries' registry requests, and a signal whenever something has happened.
 #![forbid(unsafe_code)]
 
 mod calls;

@@ -1,4 +1,4 @@
-//! Calls that a library should not make: what is told, and what becomes of them in each mode of `CallGuard`.
+//! Calls that a library should not make: how each `CallGuard` mode reports and handles them.
 
 use std::time::Duration;
 

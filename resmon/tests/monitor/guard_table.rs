@@ -1,9 +1,9 @@
-//! All 105 calls of the call guard's table, made by a real library through `libclusapi` and `libresutils`: in every entry point
-//! that the monitor calls, on a worker, and on a thread of the library's own. Told and refused is exactly what reference 01.9
-//! forbids there.
+//! All 105 calls of the call guard's table, made by a real library through `libclusapi` and `libresutils`: in every
+//! entry point that the monitor calls, on a worker, and on a thread of the library's own. Exactly the calls that
+//! reference 01.9 forbids there are reported and refused.
 //!
-//! The library is generated from the tables of the reference. Its calls have nothing but NULL and zero for arguments: what
-//! is let through finds that out and does nothing.
+//! The library is generated from the tables of the reference. Its calls pass only NULL and zero, so an allowed call
+//! does nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Libraries as users write them: the Rust and the C example, and files that are none.
+//! Typical user libraries (the Rust and C examples), and files that are not libraries.
 
 use std::path::Path;
 

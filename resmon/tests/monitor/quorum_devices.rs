@@ -1,4 +1,4 @@
-//! Quorum devices: who ends an Arbitrate that waits, and what becomes of a device when nobody is left to release it.
+//! Quorum devices: aborting a blocked Arbitrate, and automatic release.
 
 use resmon::protocol::*;
 

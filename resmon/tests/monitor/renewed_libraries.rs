@@ -1,4 +1,4 @@
-//! Libraries that are built anew while their resources live: the next Online moves a resource into the new version.
+//! Libraries rebuilt while their resources exist: the next Online switches a resource to the new version.
 
 use std::path::Path;
 

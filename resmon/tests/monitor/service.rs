@@ -1,5 +1,5 @@
-//! A Cluster service for tests: it starts a real monitor process, speaks the protocol with it, grants its lease, answers its
-//! registry calls from memory, and remembers what it heard. Every wait has an end.
+//! A Cluster service for tests: it starts a real monitor process, speaks the protocol with it, grants its lease,
+//! answers its registry calls from memory, and records its messages. Every wait has a timeout.
 
 use std::collections::BTreeMap;
 use std::io::Write;

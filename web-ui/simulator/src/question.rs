@@ -1,4 +1,4 @@
-//! What the page can ask, as JSON, and how refusals look: as those of the REST API.
+//! The page's JSON requests, and refusals in the format of the REST API.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;

@@ -1,6 +1,6 @@
-//! A story that runs as far as somebody wants to see it.
+//! A scenario that runs only as far as the user asks.
 //!
-//! Everything that is done is a line of a scenario, whoever does it: so a run is its text, and the text is the run.
+//! Every action, whatever its source, is a scenario line, so the text fully describes the run.
 
 use clusreg::VecSet;
 use cluster_engine::state::ClusterState;

@@ -1,4 +1,4 @@
-//! How the simulated cluster looks to a client of one of its nodes: in the shapes of the REST API.
+//! The simulated cluster as a client of one of its nodes sees it, in REST API types.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Which imported values are accepted, and why others aren't.
+//! Which imported values are accepted or skipped, and why.
 
 use clusreg::{Value, ValueType};
 

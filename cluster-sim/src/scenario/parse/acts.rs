@@ -1,4 +1,4 @@
-//! Lines by which something is done: asked of the cluster, or done to it.
+//! Action lines: requests to the cluster, and things done to it.
 
 use cluster_engine::quorum::Witness;
 use cluster_engine::state::RULE_TYPES;
