@@ -6,7 +6,7 @@
 //! times SameSubnetThreshold (reference 7.2).
 //!
 //! A node's resources may run only while it holds a **lease**: proof that a majority of voters followed its leader at
-//! most T1 ago. Their groups start elsewhere T2 > T1 after the last moment such a proof could have been issued. So a
+//! most T1 ago. Their groups start elsewhere `T2 > T1` after the last moment such a proof could have been issued. So a
 //! group never runs twice, whatever the network does, provided clocks run at about the same rate:
 //!
 //! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is measured on one clock.

@@ -1,5 +1,5 @@
-//! What a cluster survives: the table of `explore` against the published one (reference 7.5), and against a second count
-//! made with bit masks, straight from the definitions.
+//! What a cluster survives: the table of `explore` against the published one (reference 7.5), and against a second
+//! count made with bit masks, straight from the definitions.
 
 use crate::quorum_votes;
 

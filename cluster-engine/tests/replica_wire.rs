@@ -1,5 +1,5 @@
-//! What comes from outside: messages through the filter, and damaged stores. Nothing panics, and every refusal names its
-//! reason.
+//! What comes from outside: messages through the filter, and damaged stores. Nothing panics, and every refusal names
+//! its reason.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -1,6 +1,8 @@
-//! What the largest cluster costs: 64 nodes with 5,000 resources, one node is lost, simulated until everything runs again.
+//! What the largest cluster costs: 64 nodes with 5,000 resources, one node is lost, simulated until everything runs
+//! again.
 //!
-//! `cargo run --release -p cluster-sim --example large [NODES RESOURCES]` prints virtual time, CPU seconds and the peak of memory.
+//! `cargo run --release -p cluster-sim --example large [NODES RESOURCES]` prints virtual time, CPU seconds and the peak
+//! of memory.
 
 use cluster_engine::replica::Voters;
 use cluster_engine::state::{ClusterState, Command, FormSpec, FormType, LogBatch, Proposal, ResourceState};

@@ -1,7 +1,7 @@
 //! Quorum: who votes, where the witness is, how many votes are needed, and what that means now.
 //!
-//! The votes are those of the log at the last change that the answering node has applied, and the sentences are computed
-//! by playing each failure through the engine's own arithmetic ([`cluster_engine::quorum::explain`]).
+//! The votes are those of the log at the last change that the answering node has applied, and the sentences are
+//! computed by playing each failure through the engine's own arithmetic ([`cluster_engine::quorum::explain`]).
 
 use clusreg::VecSet;
 use cluster_engine::quorum::{self, NodeVote, Votes, Witness, WitnessVote};

@@ -1,7 +1,7 @@
 //! Registry values in JSON and back.
 //!
-//! Strings are strings, numbers are numbers, lists are arrays of strings. Binary, and whatever does not fit its type, is
-//! base64 text. Nothing is guessed on the way in when the type is known.
+//! Strings are strings, numbers are numbers, lists are arrays of strings. Binary, and whatever does not fit its type,
+//! is base64 text. Nothing is guessed on the way in when the type is known.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;

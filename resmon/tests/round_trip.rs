@@ -1,6 +1,6 @@
-//! What a call costs: service -> monitor -> entry point of a native library -> back, against a raw round trip of as many
-//! bytes over the same kind of connection, alternating in one run. Printed as a figure; in the release profile it has to
-//! cost at most twice as much at the median.
+//! What a call costs: service -> monitor -> entry point of a native library -> back, against a raw round trip of as
+//! many bytes over the same kind of connection, alternating in one run. Printed as a figure; in the release profile it
+//! has to cost at most twice as much at the median.
 
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};

@@ -1,7 +1,7 @@
 //! Linearizable reads, in rounds.
 //!
-//! One round asks a majority "do I still lead?" for all reads that have gathered, then the next may start. So the number
-//! of messages does not grow with the number of reads, and reads cost no disk writes (docs/raft.md rule 5).
+//! One round asks a majority "do I still lead?" for all reads that have gathered, then the next may start. So the
+//! number of messages does not grow with the number of reads, and reads cost no disk writes (docs/raft.md rule 5).
 
 use clusreg::{VecMap, VecSet};
 

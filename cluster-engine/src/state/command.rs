@@ -1,7 +1,7 @@
 //! Commands: everything that can change what the nodes agree on.
 //!
-//! A command is proposed by some node's engine, ordered by the leader, and applied by every node in the same order. What
-//! it means is decided when it is applied, by the same code on the same state, so every node decides alike.
+//! A command is proposed by some node's engine, ordered by the leader, and applied by every node in the same order.
+//! What it means is decided when it is applied, by the same code on the same state, so every node decides alike.
 
 use clusreg::{Batch, Value, VecSet};
 use serde::{Deserialize, Serialize};

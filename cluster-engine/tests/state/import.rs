@@ -1,5 +1,5 @@
-//! Importing `.reg` text: a backup brings back what was deleted, another cluster's export comes as a copy, and nothing that is
-//! imported changes which cluster this is, or its votes.
+//! Importing `.reg` text: a backup brings back what was deleted, another cluster's export comes as a copy, and nothing
+//! that is imported changes which cluster this is, or its votes.
 
 use clusreg::{Batch, Value, reg_text};
 use cluster_engine::quorum::{HYBRID_SIZE, Witness};

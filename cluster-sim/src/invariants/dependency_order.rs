@@ -1,5 +1,5 @@
-//! `dependency_order`: a resource is brought online only when a provider of each of its sets is online on that node, and
-//! taken offline only when nothing that needs it runs there any more.
+//! `dependency_order`: a resource is brought online only when a provider of each of its sets is online on that node,
+//! and taken offline only when nothing that needs it runs there any more.
 
 use super::{Broken, Look};
 use crate::world::facts::Fact;

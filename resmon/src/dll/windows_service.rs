@@ -1,4 +1,4 @@
-//! Windows support for the built-in Generic Service type: stable process references, a service's command line, and the
+//! Windows support for the built-in Generic Service type: stable process handles, a service's command line, and the
 //! program that runs a service under a network name.
 
 use std::ptr;

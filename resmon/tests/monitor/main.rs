@@ -1,6 +1,7 @@
 //! The Resource Monitor as a process, driven by a service of this test over the real protocol.
 //!
-//! Waits are for messages, never for a time to pass, except where an interval itself is what is tested; those are short.
+//! Waits are for messages, never for a time to pass, except where an interval itself is what is tested; those are
+//! short.
 
 mod libraries;
 mod service;
