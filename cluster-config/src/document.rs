@@ -192,10 +192,7 @@ impl Document {
     /// Puts everything in the order of its name, so that equal configurations are equal texts.
     pub fn sort(&mut self) {
         fn by_name<T>(all: &mut [T], name: impl Fn(&T) -> &str) {
-            all.sort_by(|a, b| {
-                let key = |one| (cluster_api::names::fold(name(one)), name(one).to_owned());
-                key(a).cmp(&key(b))
-            });
+            all.sort_by_cached_key(|one| (cluster_api::names::fold(name(one)), name(one).to_owned()));
         }
         by_name(&mut self.nodes, |one| &one.name);
         by_name(&mut self.networks, |one| &one.name);

@@ -4,9 +4,9 @@
 //! service detects a hang when it resumes, from the time since its last step. The actions are the same: nothing (0),
 //! log (1), or exit (all others). Its supervisor restarts it.
 
+use crate::Millis;
 use crate::engine::Engine;
 use crate::event::Effect;
-use crate::{Component, Level, Millis};
 
 /// HangRecoveryAction: do nothing, write an event. The greater ones end the service, each with another dump.
 const NOTHING: u32 = 0;

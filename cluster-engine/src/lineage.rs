@@ -13,7 +13,6 @@ use crate::event::{Effect, PeerMessage};
 use crate::executor;
 use crate::replica::{MessageKind, RaftMessage};
 use crate::state::Command;
-use crate::{Component, Level};
 use crate::{Lineage, NodeId};
 
 /// This node's store belongs to a past that was forced out, or has forgotten promises.

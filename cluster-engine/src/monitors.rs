@@ -5,7 +5,6 @@ use crate::call::{Cause, MonitorKey};
 use crate::engine::Engine;
 use crate::event::Effect;
 use crate::state::Command;
-use crate::{Component, Level, Subject};
 
 impl Engine {
     /// A monitor of this node ended, or that part of it which hosted the resources `only`; `culprit`: the resource and the call that it

@@ -11,7 +11,7 @@ use clusreg::VecSet;
 use crate::engine::Engine;
 use crate::event::Effect;
 use crate::state::{Node, NodeState};
-use crate::{Component, Level, Millis, NodeId, Subject, Time};
+use crate::{Millis, NodeId, Subject, Time};
 
 /// Within so many detection times the leader would have removed a node that nobody hears.
 const REMOVED_AFTER: u64 = 2;

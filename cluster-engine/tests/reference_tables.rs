@@ -1,15 +1,8 @@
-//! The engine against the reference: ranges of common properties, and events.
+//! The engine against the reference: ranges of common properties.
 
 use clusreg::{Value, ValueType};
 use cluster_engine::code;
 use cluster_engine::state::property::{self, Kind, TABLE};
-
-/// Rows below the header, cut at commas; the columns that matter stand before any that can hold a comma.
-fn rows<'a>(csv: &'a str, header: &str) -> Vec<Vec<&'a str>> {
-    let mut lines = csv.lines();
-    assert!(lines.next().is_some_and(|first| first.starts_with(header)), "the table has other columns than expected");
-    lines.map(|line| line.split(',').collect()).collect()
-}
 
 #[test]
 fn limits_of_properties() {

@@ -63,6 +63,9 @@ fn main() {
         bring_up_to_date(&page, is_release);
     }
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    let description = page.join("openapi.json");
+    println!("cargo::rerun-if-changed={}", description.display());
+    compress(&description, &out.join("openapi.json")).expect("the repository has this file");
     let mut rows = String::new();
     if let Err(error) = pack(&page.join("dist"), &out.join("page"), "", &mut rows) {
         println!("cargo::warning=The dashboard was not packed ({error}). The binary will serve a plain page instead.");
@@ -82,14 +85,18 @@ fn pack(from: &Path, to: &Path, prefix: &str, rows: &mut String) -> io::Result<(
             pack(&path, &target, &format!("{name}/"), rows)?;
             continue;
         }
-        let plain = std::fs::read(&path)?;
-        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
-        packed.write_all(&plain)?;
-        let packed = packed.finish()?;
-        std::fs::write(&target, if packed.len() < plain.len() { packed } else { plain })?;
+        compress(&path, &target)?;
         rows.push_str(&format!("({name:?}, include_bytes!(concat!(env!(\"OUT_DIR\"), \"/page/\", {name:?}))),\n"));
     }
     Ok(())
+}
+
+fn compress(path: &Path, target: &Path) -> io::Result<()> {
+    let plain = std::fs::read(path)?;
+    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+    packed.write_all(&plain)?;
+    let packed = packed.finish()?;
+    std::fs::write(target, if packed.len() < plain.len() { packed } else { plain })
 }
 
 fn bring_up_to_date(page: &Path, is_release: bool) {

@@ -175,7 +175,7 @@ impl InterfaceView {
         let all = state.objects(Kind::NetInterface);
         let mut all: Vec<InterfaceView> =
             all.iter().filter_map(|(interface, _)| InterfaceView::of(state, interface).ok()).collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all.sort_by_cached_key(|one| one.name.clone());
         all
     }
 }

@@ -85,7 +85,7 @@ impl GroupView {
     #[must_use]
     pub fn all(sight: Sight<'_>) -> Vec<GroupView> {
         let mut all: Vec<GroupView> = sight.state.groups.values().map(|g| GroupView::of(sight, g)).collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all.sort_by_cached_key(|one| one.name.clone());
         all
     }
 }

@@ -98,7 +98,7 @@ impl ResourceView {
     #[must_use]
     pub fn all(sight: Sight<'_>) -> Vec<ResourceView> {
         let mut all: Vec<ResourceView> = sight.state.resources.values().map(|r| ResourceView::of(sight, r)).collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all.sort_by_cached_key(|one| one.name.clone());
         all
     }
 }

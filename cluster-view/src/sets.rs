@@ -61,7 +61,7 @@ impl SetView {
     pub fn all(state: &ClusterState) -> Vec<SetView> {
         let mut all: Vec<SetView> =
             state.objects(Kind::GroupSet).iter().map(|(set, _)| SetView::of(state, set)).collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
+        all.sort_by_cached_key(|one| one.name.clone());
         all
     }
 }

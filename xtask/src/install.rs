@@ -109,7 +109,7 @@ fn check_size(built: PathBuf) -> Result<PathBuf, String> {
 /// Builds for installation, and answers where the products are.
 fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
     let mut cargo = crate::cargo::cargo();
-    cargo.current_dir(source).args(["build", "--profile", "installed", "--locked"]);
+    cargo.current_dir(source).args(["build", "--locked"]).args(profile());
     PACKAGES.iter().for_each(|package| {
         cargo.args(["-p", package]);
     });
@@ -118,6 +118,17 @@ fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
         return Err("cargo build failed; see above".to_owned());
     }
     Ok(products.join("installed"))
+}
+
+/// Cargo's arguments for the profile `installed`, with the linker's savings that a profile cannot ask for.
+pub(crate) fn profile() -> Vec<&'static str> {
+    /// The first glibc that reads packed relocations.
+    const GLIBC: u32 = 36;
+    const PACKED: &str = "target.x86_64-unknown-linux-gnu.rustflags = ['-Clink-arg=-Wl,-z,pack-relative-relocs']";
+    let glibc = run(Command::new("getconf").arg("GNU_LIBC_VERSION")).unwrap_or_default();
+    let minor = glibc.trim().strip_prefix("glibc 2.").and_then(|minor| minor.parse().ok());
+    let packed: &[&str] = if minor >= Some(GLIBC) { &["--config", PACKED] } else { &[] };
+    [&["--profile", "installed"], packed].concat()
 }
 
 /// Where it is follows from where this file is.

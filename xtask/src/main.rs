@@ -71,10 +71,13 @@ fn bench(words: &[&str]) -> Result<Vec<PathBuf>, String> {
     let (profile, what) = match () {
         () if !dev.is_empty() => ("debug", "--all-targets"),
         () if words.contains(&"--quick") => ("release", "--release --all-targets"),
-        () => ("installed", "--profile installed --bin cluster --bin bench --example large"),
+        () => ("installed", "--bin cluster --bin bench --example large"),
     };
     let mut build = cargo::cargo();
     build.current_dir(root()).args(["build", "--workspace"]).args(what.split(' '));
+    if profile == "installed" {
+        build.args(install::profile());
+    }
     let is_built = build.status().map_err(|error| format!("cargo: {error}"))?.success();
     let own = std::env::current_exe().map_err(|error| error.to_string())?;
     let program = own.ancestors().nth(2).unwrap_or(Path::new("target")).join(profile).join("bench");

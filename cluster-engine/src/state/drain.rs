@@ -74,7 +74,7 @@ impl ClusterState {
     /// Starts to move every group of a node away. What cannot move stays.
     pub(super) fn drive_groups_off(&mut self, id: NodeId, target: Option<NodeId>, effects: &mut Effects) {
         let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == id).map(|g| g.id).collect();
-        groups.sort_by_key(|g| (std::cmp::Reverse(self.groups.get(g).map_or(0, |g| g.config.priority)), *g));
+        self.sort_by_priority(&mut groups);
         for group_id in groups {
             let Some(group) = self.groups.get(&group_id) else { continue };
             if group.moving.as_ref().is_some_and(|m| m.to != id) {

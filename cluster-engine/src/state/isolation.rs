@@ -15,7 +15,7 @@
 use super::command::Answer;
 use super::effects::Effects;
 use super::objects::{ClusterState, Group, NodeState};
-use crate::{Component, Guid, Level, Millis, NodeId, Refusal, Time};
+use crate::{Guid, Millis, NodeId, Refusal, Time};
 
 /// CLUSGROUP_TYPE of a virtual machine.
 const VIRTUAL_MACHINE: u32 = 111;

@@ -209,7 +209,7 @@ impl ClusterState {
     /// Nothing of a node's last life can be running: its groups find other owners.
     pub(super) fn take_over_from(&mut self, node: NodeId, effects: &mut Effects) {
         let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == node).map(|g| g.id).collect();
-        groups.sort_by_key(|g| (std::cmp::Reverse(self.groups.get(g).map_or(0, |g| g.config.priority)), *g));
+        self.sort_by_priority(&mut groups);
         for id in groups {
             if self.groups.get(&id).is_some_and(|group| self.is_unmonitored(group)) {
                 continue;

@@ -107,7 +107,7 @@ fn an_address_is_where_its_network_is() {
     lose(&mut cluster, 1, &[(1, 2), (2, 3)]);
     assert_eq!(cluster.shown(group), "Online on n3");
     let failure = cluster.told.iter().find(|notice| notice.event == Some(1069)).expect("it failed");
-    assert!(failure.text.contains("its interface 'n2 - Ethernet 2' has failed"), "{}", failure.text);
+    assert!(failure.text().contains("its interface 'n2 - Ethernet 2' has failed"), "{}", failure.text());
     let refused = cluster.ask(Command::MoveGroup { group, to: Some(NodeId(2)) });
     assert_eq!(refused.map_err(|refusal| refusal.code), Err(code::ERROR_NODE_CANT_HOST_RESOURCE));
     lose(&mut cluster, 1, &[]);
@@ -133,5 +133,5 @@ fn an_address_leaves_a_node_without_its_network() {
     cluster.work();
     assert_eq!(cluster.shown(group), "Online on n2");
     let failure = cluster.told.iter().find(|notice| notice.event == Some(1069)).expect("it failed");
-    assert!(failure.text.contains("'n3' has no interface on 'Cluster Network 2'"), "{}", failure.text);
+    assert!(failure.text().contains("'n3' has no interface on 'Cluster Network 2'"), "{}", failure.text());
 }

@@ -121,7 +121,7 @@ mod tests {
             history.tell(notice(text));
         }
         let check = |after, limit, expected: &[(u64, &str)]| {
-            let found: Vec<_> = history.read(after, limit).iter().map(|(n, what)| (*n, what.text.clone())).collect();
+            let found: Vec<_> = history.read(after, limit).iter().map(|(n, what)| (*n, what.words.clone())).collect();
             let expected: Vec<_> = expected.iter().map(|(n, what)| (*n, (*what).to_owned())).collect();
             assert_eq!(found, expected, "after {after:?}, limit {limit}");
         };
@@ -147,6 +147,6 @@ mod tests {
         }
         history.tell(notice("of this node"));
         let told: Vec<String> = history.read(None, 9).iter().map(|(_, notice)| notice.text().into_owned()).collect();
-        assert_eq!(told, [remembered[0].text.as_str(), "of this node"]);
+        assert_eq!(told, [remembered[0].words.as_str(), "of this node"]);
     }
 }

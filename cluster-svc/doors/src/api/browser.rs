@@ -20,7 +20,6 @@ use axum::response::{IntoResponse, Response};
 use axum::{Json, http::HeaderValue};
 use resapi_sys_mock::access::{is_same, seal};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::guard::{Guard, Visitor, text_of};
 use super::page::sheet;
@@ -41,7 +40,8 @@ const HOW_IN: &str =
 pub(super) struct Links(VecDeque<String>);
 
 /// Response to `POST /dashboard`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct DashboardLink {
     /// Opens the dashboard in one browser, once.

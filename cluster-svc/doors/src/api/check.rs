@@ -5,13 +5,13 @@
 
 use cluster_engine::{Refusal, code};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::extract::Body;
 use super::refused::Refused;
 
 /// Which library to check, and how.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct LibraryCheck {
     /// A registered resource type.

@@ -6,7 +6,6 @@ use cluster_api::rpc::Kind;
 use cluster_engine::state::{Command, Object};
 use cluster_engine::{Refusal, code};
 use serde::Deserialize;
-use utoipa::ToSchema;
 
 use super::Api;
 use super::change::{AcceptedAnswer, Plan};
@@ -63,7 +62,8 @@ pub(super) fn rows() -> Vec<Row> {
 }
 
 /// The body of Update-ClusterFunctionalLevel.
-#[derive(Default, Deserialize, ToSchema)]
+#[derive(Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 struct UpdateLevel {
     /// Only check whether it is possible.

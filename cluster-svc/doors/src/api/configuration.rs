@@ -11,7 +11,6 @@ use cluster_config::{Difference, Document, Format, Plan, Problem, plan};
 use cluster_engine::state::Command;
 use cluster_engine::{Refusal, code};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::extract::{Asked, read};
 use super::refused::Answered;
@@ -24,7 +23,8 @@ use crate::server::bulk;
 const TOLD_PROBLEMS: usize = 8;
 
 /// What applying a document did, or would do.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ConfigurationView {
     /// True unless `dry_run` was set.
@@ -42,7 +42,8 @@ pub struct ConfigurationView {
 }
 
 /// An object that differs from the document.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct DifferenceView {
     /// `+` created, `~` changed, `-` deleted.
@@ -54,7 +55,8 @@ pub struct DifferenceView {
 }
 
 /// The desired quorum settings.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct WantedQuorum {
     /// E.g. `NodeAndDiskMajority`.

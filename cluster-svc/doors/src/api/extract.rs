@@ -8,7 +8,6 @@ use cluster_engine::{Refusal, code};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
-use utoipa::ToSchema;
 
 use super::refused::Refused;
 use super::values::sentence;
@@ -33,7 +32,8 @@ pub(super) struct Asked<T>(pub(super) T);
 pub(super) struct Body<T>(pub(super) T);
 
 /// An empty query or request body.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Nothing {}
 

@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::Api;
 use super::extract::{Asked, Nothing};
@@ -14,7 +13,8 @@ use super::views::rfc3339;
 use cluster_node::findings::{FindingKind, Found};
 
 /// A rule violation by a resource library, with its count.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct FindingView {
     /// The node on which it happened.

@@ -4,7 +4,6 @@ use cluster_api::rpc::Kind;
 use cluster_engine::Refusal;
 use cluster_engine::state::{ClusterState, Command, Object, Providers};
 use serde::Deserialize;
-use utoipa::ToSchema;
 
 use super::change::{AcceptedAnswer, Plan};
 use super::extract::{Asked, At, Body, Nothing, check_wait};
@@ -19,7 +18,8 @@ use crate::requests::orders::new_id;
 const ORDINARY: u32 = 9999;
 
 /// A new group.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct NewGroup {
     /// Its name.
@@ -29,7 +29,8 @@ pub(super) struct NewGroup {
 }
 
 /// A new group set.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct NewSet {
     /// Its name.
@@ -37,7 +38,8 @@ pub(super) struct NewSet {
 }
 
 /// A new affinity rule.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct NewRule {
     /// Its name.
@@ -47,7 +49,8 @@ pub(super) struct NewRule {
 }
 
 /// `-RuleType` of New-ClusterAffinityRule.
-#[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub(super) enum RuleType {
     /// On nodes of one fault domain.
     SameFaultDomain = 1,
@@ -60,7 +63,8 @@ pub(super) enum RuleType {
 }
 
 /// Where to.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Target {
     /// The node; automatic if omitted.
@@ -70,7 +74,8 @@ pub(super) struct Target {
 }
 
 /// How to change the state of an object.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Locks {
     /// Proceed even if a library locks a resource.
@@ -78,7 +83,8 @@ pub(super) struct Locks {
 }
 
 /// An object's dependencies.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Dependencies {
     /// `[IP] and ([A] or [B])`, with names or ids; empty for none.

@@ -16,7 +16,6 @@ use futures_util::future::join_all;
 use resmon::protocol::LibraryVersion;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
-use utoipa::ToSchema;
 
 use super::extract::{Asked, At, Body, Nothing};
 use super::forward::Hop;
@@ -33,7 +32,8 @@ const LOADING: Duration = Duration::from_secs(10);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
 /// The library version that a resource uses on a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct LibraryView {
     /// The node.
@@ -53,7 +53,8 @@ pub struct LibraryView {
 }
 
 /// Versions of resource libraries.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct VersionsView {
     /// One per resource and node, except for built-in types.

@@ -5,7 +5,6 @@ use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use cluster_engine::state::{Command, Failback};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::change::{AcceptedAnswer, Plan};
 use super::extract::{Asked, At, Body, Nothing};
@@ -16,7 +15,8 @@ use super::views::{Changed, NodeView};
 use super::{Api, names};
 
 /// How to pause a node.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Pause {
     /// Move its groups to other nodes.
@@ -26,7 +26,8 @@ pub(super) struct Pause {
 }
 
 /// How to resume a node.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Resume {
     /// What to do with the groups drained from the node.
@@ -34,7 +35,8 @@ pub(super) struct Resume {
 }
 
 /// `-Failback` of Resume-ClusterNode.
-#[derive(Debug, Default, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Clone, Copy, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub(super) enum FailbackWord {
     /// Leave them where they are.
     #[default]

@@ -15,7 +15,6 @@ use cluster_engine::state::{Command, Object};
 use cluster_engine::{NotDone, Refusal, code};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json_;
-use utoipa::ToSchema;
 
 use super::change::{AcceptedAnswer, Plan};
 use super::extract::{Asked, At, Body, Nothing, Waiting};
@@ -40,18 +39,20 @@ const GET_PRIVATE_FORMATS: u32 = 0x8D;
 const SET_PRIVATE: u32 = 0x40_0086;
 
 /// A change of an object's name and common properties.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Alter {
     /// The new name.
     name: Option<String>,
     /// Common properties by name; null resets to the default.
-    #[schema(value_type = Option<BTreeMap<String, serde_json::Value>>)]
+    #[cfg_attr(test, schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
     properties: Option<Given>,
 }
 
 /// A control call.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Control {
     /// A `CLUSCTL_...` code, which encodes the object kind.
@@ -61,7 +62,8 @@ pub(super) struct Control {
 }
 
 /// Result of a control call.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ControlResult {
     /// The Win32 code; 0 is success.

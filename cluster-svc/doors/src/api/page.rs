@@ -85,7 +85,7 @@ fn media_type(name: &str) -> &'static str {
     }
 }
 
-fn asset(kind: &str, data: Cow<'static, [u8]>, cache: &'static str, asked: &HeaderMap) -> Response {
+pub(super) fn asset(kind: &str, data: Cow<'static, [u8]>, cache: &'static str, asked: &HeaderMap) -> Response {
     let headers = [
         (header::CONTENT_TYPE, kind.to_owned()),
         (header::CACHE_CONTROL, cache.to_owned()),

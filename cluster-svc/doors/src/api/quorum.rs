@@ -11,7 +11,6 @@ use cluster_engine::quorum::{HYBRID_SIZE, Model, Witness};
 use cluster_engine::state::{ClusterState, Command, Object, ResourceState};
 use cluster_engine::{Guid, Refusal, code};
 use serde::Deserialize;
-use utoipa::ToSchema;
 
 use super::change::{AcceptedAnswer, Plan};
 use super::extract::{Asked, Body, Nothing, Waiting};
@@ -23,7 +22,8 @@ use super::{Api, OBJECT_BYTES, answer};
 use crate::requests::witness;
 
 /// Quorum settings. `PATCH` leaves omitted fields unchanged; `PUT` resets them to their defaults.
-#[derive(Clone, Debug, Default, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct SetQuorum {
     /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. If omitted, inferred from the

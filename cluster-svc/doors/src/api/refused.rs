@@ -9,7 +9,6 @@ use axum::response::{IntoResponse, Response};
 use cluster_engine::{NotDone, Refusal, code};
 use resapi_sys_mock::codes::win32;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::backend::Gone;
 
@@ -28,7 +27,8 @@ pub struct Refused {
 }
 
 /// The outcome of a request that returned an error.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
     /// It has changed nothing, and never will.
@@ -39,14 +39,16 @@ pub enum Outcome {
 }
 
 /// The body of every refusal.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct RefusalBody {
     /// Error details.
     pub error: RefusalView,
 }
 
 /// A refusal.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 pub struct RefusalView {
     /// The Win32 code that the real service returns.
     pub code: u32,

@@ -12,7 +12,6 @@ use clusreg::{Batch, reg_text};
 use cluster_engine::state::{Answer, Command};
 use cluster_engine::{Refusal, code};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::change::AcceptedAnswer;
 use super::extract::{Asked, Body, check_wait, read};
@@ -36,7 +35,8 @@ const COMMANDS: usize = 10_000;
 pub const IMPORT_BYTES: usize = 8 << 20;
 
 /// Values to set in one key.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct SetValues {
     /// Applied atomically.
@@ -45,7 +45,8 @@ pub(super) struct SetValues {
 }
 
 /// A batch, as from `ClusterRegCreateBatch` (reference 06.4).
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(crate) struct BatchBody {
     /// The key that names are relative to.
@@ -56,7 +57,8 @@ pub(crate) struct BatchBody {
 }
 
 /// One command of a batch.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(crate) struct BatchCommand {
     /// `SET_VALUE`, `CREATE_KEY`, `DELETE_KEY`, `DELETE_VALUE`, `CONDITION_EXISTS` and so on.

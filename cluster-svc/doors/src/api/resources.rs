@@ -10,13 +10,13 @@ use cluster_engine::state::{ClusterState, Command, Object};
 use cluster_engine::{Guid, NotDone, Refusal, code};
 use resapi_sys_mock::wide;
 use serde::Deserialize;
-use utoipa::ToSchema;
 
 use super::change::{AcceptedAnswer, Plan};
 use super::extract::{Asked, At, Body, Nothing, Waiting};
 use super::forward::Hop;
 use super::groups::{Dependencies, Locks, unless_locked};
 use super::objects::{set_private, together};
+use super::openapi::ToSchema;
 use super::properties::{self, Given};
 use super::refused::{Answered, Outcome, Refused, code_name};
 use super::row::{By, Method, Row, change, row, see, see_all};
@@ -28,7 +28,8 @@ use crate::requests::orders::new_id;
 const EXPRESSION_BYTES: usize = 64 * 1024;
 
 /// A new resource.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct NewResource {
     /// Its name.
@@ -41,15 +42,16 @@ pub(super) struct NewResource {
     #[serde(default)]
     separate_monitor: bool,
     /// Common properties.
-    #[schema(value_type = Option<BTreeMap<String, serde_json::Value>>)]
+    #[cfg_attr(test, schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
     properties: Option<Given>,
     /// Private properties.
-    #[schema(value_type = Option<BTreeMap<String, serde_json::Value>>)]
+    #[cfg_attr(test, schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
     parameters: Option<Given>,
 }
 
 /// How to take a resource offline.
-#[derive(Debug, Default, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Offline {
     /// Terminate it; skip the clean stop.
@@ -59,7 +61,8 @@ pub(super) struct Offline {
 }
 
 /// Target group.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Regroup {
     /// The group.
@@ -67,7 +70,8 @@ pub(super) struct Regroup {
 }
 
 /// A key in a node's local registry.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct Checkpoint {
     /// Relative to the machine root: `Software\App`.

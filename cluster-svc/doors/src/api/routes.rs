@@ -2,7 +2,8 @@
 
 use axum::Router;
 
-use super::row::{By, Method, Row, Shape, Type, row};
+use super::openapi::Type;
+use super::row::{By, Method, Row, Shape, row};
 use super::views::{KeyView, NoticeView, QuorumView};
 use super::{
     Api, PREFIX, browser, change, check, cluster, configuration, findings, groups, history, libraries, metrics, nodes,

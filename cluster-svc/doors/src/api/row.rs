@@ -4,7 +4,6 @@
 //! from a body to a command to commit. Path, query, body, waiting and refusals are handled here for all routes.
 
 use std::any::TypeId;
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -16,18 +15,17 @@ use cluster_engine::Refusal;
 use cluster_engine::state::ClusterState;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use utoipa::ToSchema;
-use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::Schema;
 
 use super::change::Plan;
 use super::extract::{self, Asked, At, BODY_BYTES, Nothing, Waiting};
+use super::openapi::{ToSchema, Type};
 use super::properties::Given;
 use super::refused::Answered;
 use super::views::Sight;
 use super::{Api, answer, current, json};
 
 /// A route.
+#[cfg_attr(not(test), expect(dead_code, reason = "a test makes the description"))]
 pub(super) struct Row {
     pub(super) method: Method,
     /// Without the prefix (but `/metrics`, which has none).
@@ -53,6 +51,7 @@ pub(super) enum Method {
 
 impl Method {
     /// As OpenAPI writes it.
+    #[cfg(test)]
     pub(super) fn word(self) -> &'static str {
         match self {
             Method::Get => "get",
@@ -97,27 +96,6 @@ pub(super) enum Shape {
     Stream,
     /// An accepted change: 202.
     Accepted,
-}
-
-/// Schemas by name.
-pub(super) type Schemas = Vec<(String, RefOr<Schema>)>;
-
-/// A type with a schema.
-#[derive(Clone, Copy)]
-pub(super) struct Type {
-    pub(super) name: fn() -> Cow<'static, str>,
-    /// Adds the schema of the type, and those that it refers to.
-    pub(super) collect: fn(&mut Schemas),
-}
-
-impl Type {
-    pub(super) fn of<T: ToSchema>() -> Type {
-        fn collect<T: ToSchema>(schemas: &mut Schemas) {
-            schemas.push((T::name().into_owned(), T::schema()));
-            T::schemas(schemas);
-        }
-        Type { name: T::name, collect: collect::<T> }
-    }
 }
 
 impl Shape {

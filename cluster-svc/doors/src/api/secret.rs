@@ -20,7 +20,6 @@ use resapi_sys_mock::access::tls;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
-use utoipa::ToSchema;
 
 use super::Api;
 use super::extract::{Asked, Body, Nothing};
@@ -40,7 +39,8 @@ const USING: Duration = Duration::from_secs(10);
 const TRY_AGAIN: Duration = Duration::from_millis(100);
 
 /// A rotation request.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub(super) struct Rotation {
     /// Proceed even if members are down. They are refused afterwards and must rejoin.
@@ -48,7 +48,8 @@ pub(super) struct Rotation {
 }
 
 /// The next secret, from one node to another.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct SealedSecret {
     /// Only members can read it.
@@ -56,7 +57,8 @@ pub(super) struct SealedSecret {
 }
 
 /// The result of rotating the cluster secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct RotationView {
     /// The new cluster token.

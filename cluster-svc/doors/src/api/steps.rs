@@ -13,7 +13,6 @@ use clusreg::VecMap;
 use cluster_engine::{NodeId, Refusal, code};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::extract::Asked;
 use super::forward::Hop;
@@ -37,7 +36,8 @@ pub(super) struct Which {
 }
 
 /// Arbitration steps.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct StepsView {
     /// Oldest first; each names its node, if any.

@@ -2,7 +2,6 @@
 
 use cluster_engine::state::Command;
 use serde::Deserialize;
-use utoipa::ToSchema;
 
 use super::change::Plan;
 use super::extract::Nothing;
@@ -17,7 +16,8 @@ const LOOKS_ALIVE_MS: u32 = 5_000;
 const IS_ALIVE_MS: u32 = 60_000;
 
 /// A new resource type.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub(super) struct NewType {
     /// The library.
