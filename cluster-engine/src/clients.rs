@@ -10,7 +10,7 @@ use crate::requests::{self, GivenUp};
 use crate::state::{Answer, Command};
 use crate::{Millis, NotDone, Refusal, code};
 
-/// How long a client waits at most until it is told that the outcome is not known. RequestReplyTimeout can shorten it for changes.
+/// The longest a client waits before the outcome is reported unknown. RequestReplyTimeout can shorten it for changes.
 pub const CLIENT_TIMEOUT: Millis = Millis(20_000);
 
 fn no_quorum() -> Refusal {

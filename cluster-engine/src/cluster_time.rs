@@ -20,7 +20,7 @@ use crate::engine::Engine;
 use crate::state::limits::CLOCKS_DIFFER;
 
 impl Engine {
-    /// What the clock of this node's computer shows now.
+    /// This node's current wall-clock time.
     #[must_use]
     pub fn clock(&self) -> Time {
         let (shown, since) = self.shown;

@@ -8,32 +8,32 @@ use crate::{Lineage, NodeId};
 #[derive(Clone, Debug, PartialEq)]
 pub struct EngineConfig {
     pub node: NodeId,
-    /// The id of its store as a voter.
+    /// Its store's voter id.
     pub voter: VoterId,
     /// Identifies this run of the service: different at each start, never 0.
     pub incarnation: u64,
     /// Where other nodes reach it.
     pub address: String,
-    /// Its addresses, each on a network of its own, as in `127.1.0.1/16`. None: it has the one above alone.
+    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address above.
     pub interfaces: Vec<String>,
-    /// The version of the program, for people.
+    /// The program version, for display.
     pub version: String,
     /// The highest level that the program supports: [`FunctionalLevel::OWN`], except in upgrade tests.
     pub level: FunctionalLevel,
-    /// What election time-outs are drawn from; the same on all nodes of a cluster.
+    /// Seeds the election timeouts; the same on all nodes of a cluster.
     pub seed: u64,
     /// The lineage of its store.
     pub lineage: Lineage,
     /// This incarnation was started with force quorum: its store was made a cluster of its own, in a new lineage.
     pub forced: bool,
-    /// This incarnation was started with prevent quorum: it may join, and neither votes nor leads before it has.
+    /// This incarnation was started with prevent quorum: it neither votes nor leads until it has joined.
     pub prevent_quorum: bool,
-    /// Rules taken out on purpose, for tests of the simulator.
+    /// Rules deliberately disabled to test the simulator.
     #[doc(hidden)]
     pub sabotage: EngineSabotage,
 }
 
-/// Each switch takes out one rule, so that the simulator can prove that it would notice.
+/// Each switch disables one rule, to prove that the simulator detects the violation.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EngineSabotage {
@@ -41,26 +41,26 @@ pub struct EngineSabotage {
     pub replica: Sabotage,
     /// The leader does not wait for T2 before groups move.
     pub no_fence_delay: bool,
-    /// A node whose lease ran out goes on.
+    /// A node ignores lease expiry.
     pub ignore_lease: bool,
     /// A node that got its lease back does not wait until its state is fresh.
     pub trust_stale_state: bool,
     /// Clients are answered when their command is proposed.
     pub answer_before_commit: bool,
-    /// Clients whose time is over are told that nothing was changed.
+    /// Timed-out requests are reported as having changed nothing.
     pub unknown_is_refused: bool,
-    /// Clients read what this node knows, and are told that it is current.
+    /// Reads return local state and report it as current.
     pub read_without_asking: bool,
-    /// The witness confirms reads without a look at its device.
+    /// The witness confirms reads without checking its device.
     pub witness_reads_unchecked: bool,
-    /// R5: the host of the witness counts on it without having checked the ownership.
+    /// R5: the witness's host relies on it without checking ownership.
     pub witness_lease_unchecked: bool,
-    /// A new host forgets that the former one could count on the witness until it was taken over.
+    /// A new host ignores that the previous one could rely on the witness until the takeover.
     pub forget_takeover: bool,
-    /// Messages of an older lineage are listened to.
+    /// Messages from an older lineage are accepted.
     pub ignore_lineage: bool,
     /// Cluster time is never corrected.
     pub trust_every_clock: bool,
-    /// Stores that hold less than they held before are believed.
+    /// Rolled-back stores are trusted.
     pub believe_everybody: bool,
 }

@@ -27,14 +27,14 @@ pub enum Event {
         ticket: u64,
         command: Command,
     },
-    /// A client of this node wants to read what is true now. Answered by exactly one [`Effect::Read`] with the same `ticket`.
+    /// A local client requests an up-to-date read. Answered by exactly one [`Effect::Read`] with the same `ticket`.
     Read {
         /// Chosen by the driver; echoed.
         ticket: u64,
     },
-    /// A message of another node's engine.
+    /// A message from another engine.
     Peer {
-        /// Who says so. The driver vouches for it.
+        /// The sender, as verified by the driver.
         from: NodeId,
         message: PeerMessage,
     },
@@ -61,27 +61,27 @@ pub enum Event {
     /// A monitor process of this node ended, with all resources in it.
     MonitorLost {
         monitor: MonitorKey,
-        /// Whose fault it was: the resource and the call, when it hung.
+        /// The resource and call at fault, if it hung.
         culprit: Option<(Guid, String)>,
         text: String,
     },
-    /// A monitor that was served by more than one process (which the engine neither asks for nor sees) has lost one of
-    /// them, with these resources in it; the others of the monitor run on.
+    /// A monitor that spans several processes (transparently to the engine) lost the one hosting these resources. Its
+    /// other resources keep running.
     MonitorPartLost {
         monitor: MonitorKey,
-        /// What was open in the process, or was to be opened there.
+        /// The resources open, or due to be opened, in the process.
         resources: Vec<Guid>,
-        /// Whose fault it was: the resource and the call, when it is known.
+        /// The resource and call at fault, if known.
         culprit: Option<(Guid, String)>,
-        /// The culprit took the process down; otherwise the process was ended because the call did not return.
+        /// The culprit crashed the process. Otherwise the process was killed because the call hung.
         has_crashed: bool,
         text: String,
     },
-    /// A call into a monitor process of this node has exceeded DeadlockTimeout. The monitor still talks, but it cannot end
-    /// the call; it is to be killed.
+    /// A call into a monitor process on this node exceeded DeadlockTimeout. The monitor still responds but cannot abort
+    /// the call, so it must be killed.
     MonitorHung {
         monitor: MonitorKey,
-        /// Whose fault it is: the resource and the call, when it is known.
+        /// The resource and call at fault, if known.
         culprit: Option<(Guid, String)>,
     },
     /// The resource library says that it lost the quorum device that Arbitrate had won (QuorumResourceLost).
@@ -103,7 +103,7 @@ pub enum Event {
     WitnessRefused {
         /// The round that asked.
         round: u64,
-        /// The device can be used, but there is no store of this voter on it: it was wiped or replaced.
+        /// The device is usable but has no store for this voter: it was wiped or replaced.
         missing: bool,
         text: String,
     },
@@ -123,17 +123,16 @@ pub enum Event {
     /// A check failed or the device cannot be used any more. The driver has closed the store and does nothing for this
     /// epoch any more (R6).
     WitnessLost { epoch: u64, text: String },
-    /// The service was told to stop: give up everything in an orderly way. Answered by [`Effect::Stopped`].
+    /// The service was asked to shut down gracefully. Answered by [`Effect::Stopped`].
     Stop,
-    /// The clock of the computer was set, or went on while the computer slept. It has nothing to do with the time of the steps,
-    /// which goes on.
+    /// The wall clock was set, or advanced while the computer slept. The time passed to each step is unaffected.
     Clock {
-        /// What it shows now.
+        /// Its new reading.
         shown: Time,
     },
     /// The whole cluster is to stop, this service with it. Answered by [`Effect::Stopped`].
     StopCluster,
-    /// Events that came at the same moment, in order: one step for all of them costs less than one for each.
+    /// Simultaneous events, in order. Handling them in one step is cheaper than one step each.
     Several(Vec<Event>),
 }
 
@@ -147,14 +146,14 @@ pub enum Effect {
         n: u64,
         writes: Vec<Write>,
     },
-    /// Send to another node. May be lost; never waits. What one step says to a node is one message.
+    /// Send to another node. May be lost; never blocks. A step sends at most one message per node.
     Send { to: NodeId, message: PeerMessage },
-    /// Ask the Resource Monitor for an entry point.
+    /// Call a Resource Monitor entry point.
     Call {
         resource: Guid,
-        /// In which monitor process; started when it is not there.
+        /// The monitor process, started on demand.
         monitor: MonitorKey,
-        /// The number of this call of this resource.
+        /// This call's number, counted per resource.
         generation: u64,
         entry: EntryPoint,
     },
@@ -167,33 +166,33 @@ pub enum Effect {
     /// The answer to [`Event::Client`].
     Reply {
         ticket: u64,
-        /// It is done, or was refused, or nobody knows.
+        /// Done, refused, or outcome unknown.
         result: Result<Answer, NotDone>,
     },
     /// The answer to [`Event::Read`]: the client may read the state as it is now.
     Read {
         ticket: u64,
-        /// The state has everything that was done before the client asked. Otherwise nobody could prove it: what this node
-        /// knows may be old.
+        /// The state includes everything completed before the request. If false, this is unconfirmed and the state may
+        /// be stale.
         is_current: bool,
     },
     /// Serialize this state in the background, then report [`Event::Imaged`].
     Image {
-        /// It is the state after everything up to here.
+        /// The last index applied to the state.
         index: u64,
         state: Arc<ClusterState>,
     },
-    /// Take the store of the witness voter on the quorum device, which this node has just won: raise the ownership epoch
-    /// durably, copy the newest complete store, open the copy. Answered by [`Event::WitnessTaken`] or
-    /// [`Event::WitnessRefused`]. A round that is taken back by [`Effect::WitnessEnd`] meanwhile is not answered.
+    /// Take over the witness's store on the quorum device that this node just won: durably raise the ownership epoch,
+    /// copy the newest complete store, and open the copy. Answered by [`Event::WitnessTaken`] or
+    /// [`Event::WitnessRefused`], unless [`Effect::WitnessEnd`] cancels the round first.
     WitnessTake {
-        /// Counts the arbitrations of this incarnation; names this attempt.
+        /// Identifies this arbitration attempt within the incarnation.
         round: u64,
-        /// The quorum resource; where the store lies follows from it.
+        /// The quorum resource, which locates the store.
         resource: Guid,
         /// Whose store it is.
         voter: VoterId,
-        /// There need not be one yet: the voter has never voted. Then an empty one is made.
+        /// The voter has never voted, so a missing store is created empty.
         may_create: bool,
     },
     /// Make this durable in the witness's store, in one atomic write, after everything before it; check the ownership;
@@ -204,8 +203,8 @@ pub enum Effect {
         n: u64,
         writes: Vec<Write>,
     },
-    /// Check the ownership, then send this message as the witness (R3). To this node itself it comes back as
-    /// [`Event::Peer`]. In the order of the effects of this epoch.
+    /// Check ownership, then send this message as the witness (R3). A message to this node returns as [`Event::Peer`].
+    /// Ordered with this epoch's other effects.
     WitnessSend { epoch: u64, to: NodeId, message: PeerMessage },
     /// Check the ownership and report [`Event::WitnessChecked`] with the same stamp, or [`Event::WitnessLost`].
     WitnessCheck {
@@ -215,35 +214,35 @@ pub enum Effect {
     },
     /// Close the witness's store that this node holds, or is about to take. Nothing is answered.
     WitnessEnd,
-    /// This node's store must not be used any more. Either it belongs to a lineage that was forced out (event 5396), or
-    /// it was rolled back to an earlier state and has forgotten promises. The driver ends the engine, puts the store
-    /// aside and joins again, with an empty store, through `via`. Everything that ran here was terminated.
+    /// This node's store must no longer be used: its lineage was superseded (event 5396), or it was rolled back and
+    /// lost its promises. The driver stops the engine, sets the store aside and rejoins through `via` with an empty
+    /// store. Everything that ran here has been terminated.
     Rejoin {
-        /// The lineage that has quorum now. This node's own: the store has forgotten.
+        /// The lineage now in quorum. If this node's own, its store was rolled back.
         lineage: Lineage,
         /// A node of it.
         via: NodeId,
     },
     /// For the cluster log and the event history.
     Notice(Arc<Notice>),
-    /// A command was applied: tell resource libraries and notification ports. It comes before the calls that follow from it.
+    /// A command was applied: inform resource libraries and notification ports. Precedes the calls that it causes.
     Updated(Arc<Update>),
-    /// Something is wrong with this service, and it stops: its process must not end with success, so that whoever watches over it
-    /// starts it again. [`Effect::Stopped`] follows.
+    /// The service is stopping because of a fault. The process must exit with an error so that its supervisor restarts
+    /// it. [`Effect::Stopped`] follows.
     Unwell(String),
     /// The node has given up everything; the process may end.
     Stopped,
 }
 
-/// What engines say to each other.
+/// A message between engines.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PeerMessage {
-    /// The sender's lineage. A lower one than the receiver's own is refused, a higher one ends the receiver's.
+    /// The sender's lineage. A lower one than the receiver's is rejected; a higher one supersedes it.
     pub lineage: Lineage,
     pub speaker: Speaker,
-    /// The network that it takes; `None`: it goes to the address by which the receiver is known.
+    /// The network to send it on; `None`: use the receiver's known address.
     pub way: Option<Guid>,
-    /// What it says. Nothing: the lineage is all, in answer to a message of an older one.
+    /// The payload. Empty in a reply to an older lineage, which needs only the lineage.
     pub said: Vec<PeerBody>,
 }
 
@@ -253,26 +252,26 @@ pub struct Speaker {
     pub incarnation: u64,
     /// The store of its node.
     pub voter: VoterId,
-    /// How far the store reached when this incarnation began.
+    /// The store's position when this incarnation started.
     pub began: Reach,
-    /// How far it reaches now.
+    /// Its current position.
     pub reach: Reach,
 }
 
 /// One part of a [`PeerMessage`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum PeerBody {
-    /// Of the replicated log.
+    /// Log replication.
     Raft(RaftMessage),
-    /// Of membership.
+    /// Membership.
     Heartbeat(Heartbeat),
     /// Proposals of a node for the leader.
     Proposals(Vec<Proposal>),
-    /// A node wants to read, and asks the leader how far the log is committed.
+    /// A node asks the leader for its commit index, to serve a read.
     ReadAsked {
-        /// Which incarnation of the node asks.
+        /// The requester's incarnation.
         incarnation: u64,
-        /// The number of its question.
+        /// The request number.
         number: u64,
     },
     /// The answer.
@@ -281,13 +280,12 @@ pub enum PeerBody {
         incarnation: u64,
         /// As asked.
         number: u64,
-        /// Everything up to here was committed when the question came.
+        /// The commit index when the request arrived.
         index: u64,
     },
-    /// The answer to an incarnation whose store holds less than it held in an earlier incarnation, as the sender
-    /// remembers.
+    /// Notifies an incarnation that its store is behind what the sender recorded for an earlier one.
     Forgotten { incarnation: u64 },
-    /// Whom the sender hears on other networks and misses on one. Along with a heartbeat; without it, nobody.
+    /// Nodes that the sender hears on some networks but not another. Sent with a heartbeat; omitted if none.
     Missed(Vec<Missed>),
 }
 

@@ -16,13 +16,13 @@ pub struct RequestId {
     pub sequence: u64,
 }
 
-/// Which lineage a store belongs to. Force quorum begins a new one; messages of an older one are refused, so that a
-/// past that was forced out cannot return (docs/witness.md, force quorum).
+/// A store's lineage. Force quorum begins a new one. Messages from an older one are rejected, so superseded state
+/// cannot return (docs/witness.md, force quorum).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Lineage {
     /// Raised by one with each forced quorum. 0: never forced.
     pub number: u64,
-    /// Drawn by whoever forces, so that two that are forced at the same time are told apart: the greater one wins.
+    /// A random tie-breaker between lineages forced at the same time: the greater one wins.
     pub draw: u64,
 }
 

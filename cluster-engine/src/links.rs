@@ -24,7 +24,7 @@ const PATIENCE_TICKS: u64 = 4;
 /// Within so many heartbeats everybody has said whom he misses.
 const BEATS_TO_SAY: u64 = 2;
 
-/// A node is heard on other networks, and has not been on this one for a while.
+/// A node that is heard on other networks but has gone silent on this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Missed {
     pub node: NodeId,

@@ -30,48 +30,48 @@ use crate::NodeId;
 use crate::replica::VoterId;
 use crate::{Millis, Time};
 
-/// T2 is greater than T1 by this fraction of it, in percent, but at least by [`FENCE_MARGIN_MIN`]: room for the
-/// termination of the resources and for clocks that run at different rates.
+/// T2 exceeds T1 by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow for resource termination and clock
+/// drift.
 pub const FENCE_MARGIN_PERCENT: u64 = 20;
 /// The least difference between T1 and T2.
 pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 
-/// What nodes tell each other all the time.
+/// The periodic message between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// Which incarnation of the sender's service.
+    /// The sender's incarnation.
     pub incarnation: u64,
-    /// The sender leads and is waiting for word: an answer is due at once.
+    /// The sender is the leader and expects an immediate response.
     pub wants_answer: bool,
-    /// The time by which the sender measures, when it was sent.
+    /// The send time, on the sender's monotonic clock.
     pub sent: Time,
-    /// What the clock of the sender's computer showed.
+    /// The sender's wall-clock time.
     pub clock: Time,
     /// The sender's term.
     pub term: u64,
-    /// The `sent` of the last heartbeat that the sender had from the receiver, and which incarnation of the receiver
-    /// sent it: the clock of an earlier incarnation may have been another one.
+    /// The `sent` of the last heartbeat from the receiver, and the incarnation that sent it, since an earlier
+    /// incarnation may have used a different clock.
     pub echo: Option<(u64, Time)>,
     /// From a leader: how old its contact with a majority is.
     pub contact_age: Option<Millis>,
     /// From a leader: everything up to this log index is committed.
     pub committed: u64,
-    /// How long ago the newest heartbeat came that the sender acknowledged to a leader of a term before `term`.
+    /// The age of the newest heartbeat that the sender acknowledged to a leader of a term before `term`.
     pub past_ack_age: Millis,
     /// The witness, when the sender hosts it.
     pub witness: Option<WitnessBeat>,
 }
 
-/// What a node says for the witness that it hosts.
+/// A node's report on the witness that it hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessBeat {
-    /// Its ownership epoch; of two that claim to host it, the higher one does.
+    /// Its ownership epoch. If two nodes claim to host it, the higher wins.
     pub epoch: u64,
     pub voter: VoterId,
     pub term: u64,
-    /// How long ago the ownership was last found to be the sender's; `None`: not yet.
+    /// Time since the sender last confirmed ownership; `None`: not yet.
     pub checked_age: Option<Millis>,
-    /// How long ago it can last have acknowledged a leader of a term before its present one.
+    /// The age of its last possible acknowledgement to a leader of an earlier term.
     pub past_ack_age: Millis,
 }
 
@@ -81,7 +81,7 @@ pub struct WitnessSeen {
     pub host: NodeId,
     pub epoch: u64,
     pub voter: VoterId,
-    /// Own time at which its host last spoke for it.
+    /// Local time of its host's last report on it.
     pub heard: Time,
     /// The latest own time that it acknowledged in the present term.
     acked: Option<Time>,
@@ -126,7 +126,7 @@ pub struct Membership {
     witness: Option<WitnessSeen>,
 }
 
-/// T1: how long after the last proof a node may go on.
+/// T1: how long a lease lasts after the last proof.
 #[must_use]
 pub fn lease_length(detection: Millis) -> Millis {
     detection
@@ -146,15 +146,15 @@ pub fn terminate_grace(detection: Millis) -> Millis {
     Millis((fence_length(detection).0 - lease_length(detection).0) / 2)
 }
 
-/// The latest time that a majority of `voters` voters has acknowledged, of the times that are known.
+/// The latest of the known timestamps that a majority of `voters` voters has acknowledged.
 #[must_use]
 pub fn majority_acknowledged(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
     acks.sort_unstable();
     acks.into_iter().nth_back(voters / 2)
 }
 
-/// The latest time at which an earlier leader can have had the acknowledgement of a majority, from what a majority of
-/// `voters` voters says of itself; `None` while fewer have spoken.
+/// The latest time at which a majority could have acknowledged an earlier leader. `None` until a majority of `voters`
+/// voters has reported.
 #[must_use]
 pub fn majority_let_go(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
     acks.sort_unstable();
@@ -179,8 +179,8 @@ impl Membership {
         }
     }
 
-    /// The replica is in this term now. Acknowledgements of an earlier term no longer count. `led`: this node led until
-    /// now, and so acknowledged itself until now.
+    /// Enters a term; acknowledgements from earlier terms no longer count. `led`: this node was the leader, and so
+    /// acknowledged itself, until now.
     pub fn enter_term(&mut self, term: u64, led: bool, now: Time) {
         if term <= self.term {
             return;
@@ -227,7 +227,7 @@ impl Membership {
         }
     }
 
-    /// A heartbeat came. `leader` is who leads as far as this node knows, in its present term.
+    /// Handles a heartbeat. `leader` is the leader known to this node in its current term.
     pub fn hear(&mut self, from: NodeId, beat: &Heartbeat, leader: Option<NodeId>, t1: Millis, now: Time) {
         let peer = self.peers.entry(from).or_default();
         if peer.incarnation != beat.incarnation {
@@ -250,8 +250,8 @@ impl Membership {
         }
     }
 
-    /// This node sends an acknowledgement to the leader of its present term: it must be remembered. What is acknowledged
-    /// is the last heartbeat that came from the leader, so the leader cannot make more of it than the time it came.
+    /// Records an acknowledgement sent to the current term's leader. It covers that leader's last heartbeat, so it
+    /// proves nothing later than that heartbeat's arrival.
     pub fn note_ack(&mut self, leader: NodeId) {
         if let Some(heard) = self.last_heard(leader) {
             self.my_ack = Some((self.term, heard));
@@ -305,32 +305,32 @@ impl Membership {
         self.witness
     }
 
-    /// The latest own time that this witness, hosted elsewhere, acknowledged in the present term.
+    /// The latest local timestamp that this remote witness acknowledged in the current term.
     #[must_use]
     pub fn witness_acked(&self, voter: VoterId) -> Option<Time> {
         self.witness.filter(|w| w.voter == voter)?.acked
     }
 
-    /// The latest own time at which this witness, hosted elsewhere, can have acknowledged an earlier leader.
+    /// The latest local time at which this remote witness could have acknowledged an earlier leader.
     #[must_use]
     pub fn witness_past_ack(&self, voter: VoterId) -> Option<Time> {
         self.witness.filter(|w| w.voter == voter)?.past_ack
     }
 
-    /// The latest own time that a node acknowledged in the present term.
+    /// The latest local time that a node acknowledged in this term.
     #[must_use]
     pub fn acked(&self, node: NodeId) -> Option<Time> {
         self.peers.get(&node)?.acked
     }
 
-    /// The latest own time at which another node can have acknowledged an earlier leader; `None` while it has not said so
-    /// in the present term.
+    /// The latest local time at which another node could have acknowledged an earlier leader; `None` until it reports
+    /// in the current term.
     #[must_use]
     pub fn peer_past_ack(&self, node: NodeId) -> Option<Time> {
         self.peers.get(&node)?.past_ack
     }
 
-    /// The latest time at which this node can have acknowledged an earlier leader.
+    /// The latest time this node could have acknowledged an earlier leader.
     #[must_use]
     pub fn past_ack(&self) -> Time {
         self.my_past_ack.max(self.started)
@@ -347,7 +347,7 @@ impl Membership {
         self.voters_changed = self.voters_changed.max(now);
     }
 
-    /// Until when the leader allows this node to run resources.
+    /// When the lease granted by the leader expires.
     #[must_use]
     pub fn granted_until(&self) -> Option<Time> {
         self.granted_until
@@ -365,7 +365,7 @@ impl Membership {
         self.peers.get(&node).and_then(|p| p.heard)
     }
 
-    /// The clocks of nodes that were heard not longer ago than `recent`, as they should show now.
+    /// The estimated current wall-clock times of nodes heard within `recent`.
     pub fn clocks(&self, now: Time, recent: Millis) -> impl Iterator<Item = Time> {
         let clock = move |peer: &Peer| {
             let age = now.since(peer.heard?);

@@ -11,48 +11,48 @@ use crate::state::ResourceState;
 /// One sentence with names, for the cluster log and the event history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
-    /// Where it comes from. A notice of the replicated state machine is the same on every node and has the same place
-    /// everywhere; a local one has none.
+    /// Its log position. A replicated notice has the same content and position on every node; a local one has no
+    /// position.
     pub place: Option<LogPlace>,
     /// Cluster time for a replicated notice, the node's own time for a local one.
     pub at: Time,
     pub level: Level,
-    /// Which part of the service speaks, as in cluster.log.
+    /// The reporting component, as in cluster.log.
     pub component: Component,
     /// The event id of the FailoverClustering source when the real service would write one (data/events.csv).
     pub event: Option<u32>,
     /// The insertion parameters of that event; [`Notice::named_parameters`] says which is which.
     pub parameters: Vec<String>,
-    /// What happened, in free words; empty for an event of the engine. Readers use [`Notice::text`].
+    /// Free-form text; empty for an engine event. Readers use [`Notice::text`].
     pub words: String,
     /// The object it is about: a group, a resource or a node by its display name.
     pub subject: Option<Subject>,
     /// For a decision: the considerations, one sentence each (candidates and what excluded each).
     pub why: Vec<String>,
-    /// It is a step of an arbitration for the quorum device, or of the witness's life.
+    /// Its step in quorum device arbitration or in the witness's lifecycle.
     pub step: Option<ArbitrationStep>,
     /// The state change that the notice reports, if any. Consumers see every transition here without parsing the text.
     pub change: Option<Change>,
 }
 
-/// A change of state, of the subject or of the node that tells it.
+/// A state change of the subject or of the reporting node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// A resource left one state for another.
+    /// A resource changed state.
     Resource { resource: Guid, from: ResourceState, to: ResourceState },
-    /// A group has another owner; both by name.
+    /// A group changed owner; both by name.
     Owner { from: String, to: String },
-    /// A node is a member of the cluster, or is none any more.
+    /// A node gained or lost cluster membership.
     Member(bool),
-    /// A node is in contact with a majority, or is not any more.
+    /// A node gained or lost contact with a majority.
     Quorum(bool),
-    /// A node takes no more groups, or takes them again.
+    /// A node was paused or resumed.
     Paused(bool),
-    /// What the processes of a node do; told by a lab.
+    /// A node's process state, reported by a lab.
     Processes(Processes),
 }
 
-/// What the processes of a node do.
+/// The state of a node's processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Processes {
     Running,
@@ -64,11 +64,11 @@ pub enum Processes {
 /// A step of an arbitration, for the time axis of the dashboard and for timelines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ArbitrationStep {
-    /// Exactly the witness's vote is missing here ("one off quorum").
+    /// Only the witness's vote is missing here ("one off quorum").
     Needed,
     /// Arbitrate of the quorum resource was called on this node.
     Challenge,
-    /// What the resource itself says while it arbitrates or defends: waits, a reservation broken, a defence.
+    /// The resource's own report while it arbitrates or defends: a wait, a broken reservation, a defence.
     Said,
     /// Arbitrate returned 0: this node owns the device.
     Won,
@@ -85,7 +85,7 @@ pub enum ArbitrationStep {
 }
 
 impl ArbitrationStep {
-    /// The word for it in JSON and on the page.
+    /// Its name in JSON and on the page.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -103,7 +103,7 @@ impl ArbitrationStep {
 }
 
 impl Notice {
-    /// A local notice in free words.
+    /// A free-form local notice.
     #[must_use]
     pub fn new(at: Time, level: Level, component: Component, words: String) -> Notice {
         Notice {
@@ -146,7 +146,7 @@ impl Notice {
         self.event.into_iter().flat_map(messages::names).zip(&self.parameters)
     }
 
-    /// Whether the parameters fit the event. A misfit is not fatal to a node; the simulator checks it.
+    /// Whether the parameters match the event. A mismatch is not fatal; the simulator checks for it.
     #[must_use]
     pub fn is_well_formed(&self) -> bool {
         let has_text = !self.words.is_empty() || self.sentence().is_some();
@@ -158,7 +158,7 @@ impl Notice {
     }
 }
 
-/// Place of a replicated notice: log index, and its number within that entry.
+/// A replicated notice's position: log index and number within that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogPlace {
     pub index: u64,
@@ -204,7 +204,7 @@ pub enum Component {
 }
 
 impl Component {
-    /// As it is in brackets in a line of cluster.log.
+    /// The bracketed tag in a cluster.log line.
     #[must_use]
     pub fn tag(self) -> &'static str {
         match self {

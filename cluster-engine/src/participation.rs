@@ -229,7 +229,7 @@ impl Engine {
         }
     }
 
-    /// Until when a monitor may run what is in it. A resource whose group may go on while its node is isolated has one of its own.
+    /// When a monitor's lease expires. A resource whose group may keep running on an isolated node has its own monitor.
     #[must_use]
     pub fn lease_of(&self, monitor: MonitorKey) -> Option<Time> {
         let until = self.lease()?;

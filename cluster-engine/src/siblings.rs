@@ -20,7 +20,7 @@ const SMALL: usize = 100;
 /// Results are kept for those who are so many entries behind.
 const KEPT: u64 = 128;
 
-/// What replicas of one process know of each other.
+/// State shared by the replicas in one process.
 #[derive(Clone, Default)]
 pub struct Siblings(Arc<Mutex<Known>>);
 
@@ -40,7 +40,7 @@ struct Step {
 }
 
 impl Siblings {
-    /// Writes a state down. Those who start from these bytes need not read them.
+    /// Serializes a state. Siblings starting from these bytes skip decoding.
     #[must_use]
     pub fn write(&self, state: ClusterState) -> Bytes {
         let data = Bytes::from(state.to_bytes());

@@ -9,11 +9,11 @@ use super::model::{Voter, Votes};
 use super::rules::{Standing, WitnessAccess, needed, rebalance, standing};
 use crate::NodeId;
 
-/// What the votes mean now, for `cluster quorum show` and the dashboard: the votes in force and who has none, how many are
-/// needed and present, what each single failure would come to, and how many may fail at the same moment.
+/// Explains the votes for `cluster quorum show` and the dashboard: who has one, how many are needed and present, the
+/// effect of each single failure, and how many simultaneous failures are tolerated.
 ///
-/// `up` are the nodes of the part of the cluster that is asked, `witness_healthy` says that it can use the witness, and
-/// `name` gives the name of a node as people know it.
+/// `up` lists the nodes in the queried partition, `witness_healthy` is whether it can use the witness, and `name`
+/// returns a node's display name.
 #[must_use]
 pub fn explain(
     votes: &Votes,

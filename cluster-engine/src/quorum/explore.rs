@@ -12,8 +12,8 @@ use super::model::{Model, Voter, Votes, Witness};
 use super::rules::{Standing, WitnessAccess, rebalance, standing};
 use crate::NodeId;
 
-/// The largest cluster that is explored: with 5 nodes and a witness there are 1,116 orders to try, with each node
-/// more about seven times as many.
+/// The largest cluster explored: 5 nodes and a witness give 1,116 failure orders, and each extra node multiplies that
+/// by about seven.
 pub const MAX_NODES: u32 = 5;
 
 /// Why there is no table.
@@ -24,7 +24,7 @@ pub enum ExploreFault {
     Nodes(u32),
 }
 
-/// Voters that fail one after the other; the votes follow in between. All orders that lose the same number.
+/// All sequences of a given number of voter failures, with votes rebalanced after each.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OneByOne {
     pub nodes_lost: u32,
@@ -33,13 +33,13 @@ pub struct OneByOne {
     pub orders: u32,
     /// In how many of them the cluster was still running before the last failure.
     pub reached: u32,
-    /// In how many of them it runs at the end.
+    /// How many of them the cluster survives.
     pub survived: u32,
     /// The orders whose last failure stopped it: `reached - survived` of them.
     pub fatal: Vec<Vec<Voter>>,
 }
 
-/// Voters that fail at the same moment. All sets that hold the same number.
+/// All sets of a given number of simultaneous voter failures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AtOnce {
     pub nodes_lost: u32,
@@ -47,7 +47,7 @@ pub struct AtOnce {
     pub witness_lost: bool,
     /// How many such sets there are.
     pub cases: u32,
-    /// How many of them leave a cluster that runs.
+    /// How many of them the cluster survives.
     pub survived: u32,
     /// The sets that stop it: `cases - survived` of them.
     pub fatal: Vec<Vec<Voter>>,
@@ -62,7 +62,7 @@ pub enum Side {
     Right,
 }
 
-/// A network that falls into two sides.
+/// A two-way network partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Split {
     /// The side of the first node.
@@ -71,7 +71,7 @@ pub struct Split {
     pub right: VecSet<NodeId>,
     /// The side that gets the witness; `None`: neither, or there is none.
     pub witness: Option<Side>,
-    /// The side that goes on; `None`: neither.
+    /// The surviving side; `None`: neither.
     pub survivor: Option<Side>,
 }
 

@@ -21,7 +21,7 @@ pub const HYBRID_SIZE: u32 = 1024;
 /// Size that means the disk alone: CLUS_LEGACY_QUORUM (reference 7.4).
 pub const LEGACY_SIZE: u32 = 4_194_304;
 
-/// What kind of thing the witness is.
+/// The kind of witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Witness {
     /// A disk that holds a copy of the cluster registry.
@@ -52,7 +52,7 @@ pub enum Model {
     DiskOnly,
 }
 
-/// A name that is no model's.
+/// An unknown model name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("'{0}' is not a quorum model; use NodeMajority, NodeAndDiskMajority, NodeAndFileShareMajority or DiskOnly")]
 pub struct UnknownModel(pub String);
@@ -92,8 +92,8 @@ impl Model {
         }
     }
 
-    /// The special size by which SetClusterQuorumResource and GetClusterQuorumResource tell the model. Disk and file
-    /// share have the same; the type of the quorum resource tells them apart.
+    /// The special size that encodes the model in SetClusterQuorumResource and GetClusterQuorumResource. Disk and file
+    /// share use the same; the quorum resource's type distinguishes them.
     #[must_use]
     pub fn size(self) -> u32 {
         match self {
@@ -103,9 +103,9 @@ impl Model {
         }
     }
 
-    /// The model that SetClusterQuorumResource asks for with this size and a quorum resource of this kind. `None`: the
-    /// size is none of the special ones, so it is the size of a log in bytes and leaves the model as it is; or a file
-    /// share was to be the quorum alone, which only a disk can be.
+    /// The model that SetClusterQuorumResource requests with this size and kind of quorum resource. `None` if the size
+    /// is not special (it is a log size in bytes, and the model is unchanged), or if a file share would be the sole
+    /// voter, which only a disk can be.
     #[must_use]
     pub fn of_size(size: u32, witness: Witness) -> Option<Model> {
         match (size, witness) {
@@ -134,11 +134,11 @@ impl FromStr for Model {
     }
 }
 
-/// Somebody who can have a vote.
+/// A potential vote holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Voter {
     Node(NodeId),
-    /// The witness. The kind is part of who it is: a share that takes the place of a disk is another voter.
+    /// The witness. Its kind is part of its identity: a share that replaces a disk is a different voter.
     Witness(Witness),
 }
 
@@ -168,8 +168,7 @@ pub struct WitnessVote {
     pub dynamic: bool,
 }
 
-/// The configuration that was agreed on last: who has a vote. Part of what the nodes agree on; every count of votes is a
-/// count against one of these.
+/// The last agreed vote assignment. It is replicated, and every vote count is made against one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Votes {
     /// Every node of the cluster, up or not, with a vote or without.
@@ -182,13 +181,12 @@ pub struct Votes {
     pub lower_priority: Option<NodeId>,
 }
 
-/// Why there can be no such configuration. The Win32 code for all but the size is 5954
-/// ERROR_CLUSTER_INVALID_NODE_WEIGHT.
+/// Why a configuration is invalid. The Win32 code for all but the size is 5954 ERROR_CLUSTER_INVALID_NODE_WEIGHT.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum VotesFault {
     #[error("a cluster needs a node; name at least one")]
     NoNode,
-    /// Nobody would vote, or the witness alone in a model of nodes.
+    /// No voters, or only the witness in a node-based model.
     #[error("no node has a vote (NodeWeight 1), and {0} needs one that has; give a node its vote, or take DiskOnly")]
     NoNodeVote(Model),
     #[error("{0} nodes are more than the {max} a cluster can have; take fewer", max = limits::NODES)]
@@ -196,11 +194,11 @@ pub enum VotesFault {
 }
 
 impl Votes {
-    /// The configuration of a model with all of its votes in force, as it stands without dynamic quorum. `weights` is the
-    /// `NodeWeight` of every node. Whoever makes one calls [`rebalance`](super::rebalance) next.
+    /// A model's configuration with all votes in force, as without dynamic quorum. `weights` is each node's
+    /// `NodeWeight`. Call [`rebalance`](super::rebalance) next.
     ///
     /// # Errors
-    /// [`VotesFault`] says what cannot be.
+    /// [`VotesFault`] gives the reason.
     pub fn new(
         model: Model,
         weights: &VecMap<NodeId, bool>,
@@ -225,7 +223,7 @@ impl Votes {
         })
     }
 
-    /// The model that this is a configuration of.
+    /// This configuration's quorum model.
     #[must_use]
     pub fn model(&self) -> Model {
         match self.witness.map(|w| w.kind) {

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::model::{NodeVote, Voter, Votes, WitnessVote};
 use crate::NodeId;
 
-/// What a part of the cluster has of the witness.
+/// A partition's access to the witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WitnessAccess {
-    /// A node of this part has won the arbitration: the witness's vote is this part's.
+    /// A node in this partition won the arbitration, and so the witness's vote.
     Owned,
     /// It answers, and may be arbitrated for.
     Reachable,
@@ -21,14 +21,14 @@ pub enum WitnessAccess {
     Unreachable,
 }
 
-/// Where a part of the cluster stands.
+/// A partition's quorum status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
     /// It has more than half of the votes.
     Keeps,
-    /// Exactly the vote of the witness is missing ("one off quorum"): arbitrate, within the time there is for it.
+    /// Only the witness's vote is missing ("one off quorum"): arbitrate within the time limit.
     NeedsWitness,
-    /// It has too little, and nothing it can reach would change that: it stops (event 1177).
+    /// It has too few votes and cannot reach enough, so it stops (event 1177).
     Lost,
 }
 
@@ -39,9 +39,9 @@ pub fn needed(votes: &Votes) -> usize {
     votes.total() / 2 + 1
 }
 
-/// Where the part of the cluster stands that consists of the nodes `reachable` to each other. Every node asks this after
-/// each loss of contact, with the votes that were agreed on last. Ids that are no nodes of the cluster count for nothing;
-/// a part without any node is `Lost`, whatever it owns.
+/// The quorum status of the partition of mutually `reachable` nodes. Every node evaluates this after each loss of
+/// contact, using the last agreed votes. Unknown node ids are ignored; a partition with no nodes is `Lost`, whatever it
+/// owns.
 #[must_use]
 pub fn standing(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAccess) -> Standing {
     if !reachable.iter().any(|id| votes.nodes.contains_key(id)) {
@@ -60,11 +60,11 @@ pub fn standing(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAcces
     }
 }
 
-/// The votes that suit the membership `up`: the target after a change of membership, or after the witness was lost or
-/// came back. `witness_healthy`: this part of the cluster can use the witness.
+/// The target votes for the membership `up`, after a membership change or after the witness is lost or returns.
+/// `witness_healthy`: this partition can use the witness.
 ///
-/// Only a part that keeps quorum may go there. Nothing changes for one that has no node with a vote: the last vote is
-/// never taken, and in a model of nodes the witness never votes alone.
+/// Only a partition with quorum may adopt them. Nothing changes if it has no voting node: the last vote is never
+/// removed, and in a node-based model the witness never votes alone.
 ///
 /// The rules of reference 7.5, with dynamic quorum:
 /// - A node votes when it may (`NodeWeight`) and is up.
@@ -79,9 +79,9 @@ pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> V
     rebalance_beside(votes, up, witness_healthy, None)
 }
 
-/// [`rebalance`] as the leader asks for it: if it is a node, another one gives up its vote unless
-/// `LowerQuorumPriorityNodeID` names the leader. One that gives up its own vote must hand over first, and its successor
-/// waits for the fence of a dead node from the beginning: the groups of that node would move a detection time later.
+/// [`rebalance`] for the leader: a leading node keeps its vote unless `LowerQuorumPriorityNodeID` names it. To give up
+/// its vote it would have to hand over first, and its successor would restart a dead node's fence delay, moving that
+/// node's groups one detection time later.
 #[must_use]
 pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool, leader: Option<NodeId>) -> Votes {
     if !votes.dynamic_quorum {
@@ -109,32 +109,32 @@ pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: boo
     next
 }
 
-/// The votes to agree on before `leaver` stops in an orderly way: as if it had gone already. Its vote is taken while it
-/// is still there to agree, and where it held the only one of two, the other gets it (reference 7.5). Nothing changes when
-/// no other node can vote: then the cluster stops with it.
+/// The votes to agree on before `leaver` stops gracefully, as if it had already left. Its vote is removed while it can
+/// still agree; if it held the only vote of two nodes, the other gets it (reference 7.5). If no other node can vote,
+/// nothing changes and the cluster stops with it.
 #[must_use]
 pub fn leave(votes: &Votes, up: &VecSet<NodeId>, leaver: NodeId, witness_healthy: bool) -> Votes {
     let stay: VecSet<NodeId> = up.iter().copied().filter(|id| *id != leaver).collect();
     rebalance(votes, &stay, witness_healthy)
 }
 
-/// One step from a configuration to another: one vote. An entry of the replicated log.
+/// A configuration change of one vote. An entry in the replicated log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Change {
-    /// This one votes from now on.
+    /// Grants a vote.
     Give(Voter),
-    /// This one no longer votes.
+    /// Removes a vote.
     Take(Voter),
 }
 
-/// The next step from `from` towards `to`; `None` when the same votes are in force in both, and `to` can be adopted as it
-/// stands with whatever else it says. `up` and `witness_healthy` are those who are there to agree.
+/// The next step from `from` towards `to`; `None` when both have the same votes in force, so `to` can be adopted whole.
+/// `up` and `witness_healthy` give the voters available to agree.
 ///
-/// Voters change one at a time, because then every majority of before shares a member with every majority of after: of
-/// n and n + 1 votes the majorities add up to n + 2. The order keeps the change within reach of those who are present.
-/// Call the votes present minus the votes absent the margin; a majority is present while it is above 0. To take an
-/// absent vote or to give a present one adds one to it, the other two take one away. All that adds comes first, so the
-/// margin is never lower than both at the start and at the end.
+/// Voters change one at a time so that every old majority overlaps every new one: the majorities of n and n + 1 votes
+/// add up to n + 2. The order lets the voters present complete the change. Define the margin as votes present minus
+/// votes absent; a majority is present while it is above 0. Removing an absent vote or granting a present one raises it
+/// by one; the other two changes lower it by one. Increases come first, so the margin never falls below both its
+/// initial and final values.
 ///
 /// There is one exception: a witness has to lose its vote before another kind of witness can get one. To replace it when
 /// the margin is 1 and it is present itself, wait until another voter is back.
@@ -167,8 +167,8 @@ pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_health
 }
 
 impl Votes {
-    /// The configuration after a change: whoever is given a vote may have one and has it, whoever it is taken from keeps
-    /// the right to one. A witness that is given a vote becomes the witness.
+    /// The configuration after a change. Granting a vote also grants eligibility; removing one leaves eligibility
+    /// intact. A witness that is granted a vote becomes the witness.
     #[must_use]
     pub fn after(&self, change: Change) -> Votes {
         let mut next = self.clone();

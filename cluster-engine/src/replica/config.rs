@@ -17,44 +17,44 @@ pub const MAX_TICKS: u32 = 1_000_000;
 
 /// The settings of one replica. All replicas of a cluster share `seed`, `election_ticks` and `heartbeat_ticks`.
 ///
-/// Times are ticks: how long a tick is, the driver decides by how often it calls [`super::Replica::tick`].
+/// Times are in ticks. The driver sets the tick length by how often it calls [`super::Replica::tick`].
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaConfig {
     /// The id of this replica's store.
     pub id: VoterId,
     /// With the term, determines who campaigns first when no leader was lost. Nothing else is random.
     pub seed: u64,
-    /// The lease: so long a follower stays with a silent leader, so long a leader goes on without a majority (up to
-    /// twice this), so long a hand-over may take. More than `heartbeat_ticks`.
+    /// The lease: how long a follower waits for a silent leader, a leader continues without a majority (up to twice
+    /// this), and a hand-over may take. More than `heartbeat_ticks`.
     pub election_ticks: u32,
-    /// How long after one voter the next one stands for election (`turns.rs`): longer than an election takes. At least 1.
+    /// The delay between successive voters' campaigns (`turns.rs`); longer than an election. At least 1.
     pub turn_ticks: u32,
-    /// How often a leader lets its followers hear from it.
+    /// The interval between a leader's heartbeats.
     pub heartbeat_ticks: u32,
-    /// How much longer than others this replica waits before it stands for election. 0 for a node; `election_ticks` for
-    /// the witness, which stands last (docs/raft.md rule 3).
+    /// This replica's extra delay before campaigning. 0 for a node; `election_ticks` for the witness, which campaigns
+    /// last (docs/raft.md rule 3).
     pub patience_ticks: u32,
-    /// False for a voter that only votes, like a file share witness: it never stands and accepts no leadership.
+    /// False for a vote-only replica, like a file share witness: it never campaigns or accepts leadership.
     pub may_lead: bool,
-    /// How long a leader waits for word of a snapshot before it counts it as lost and sends it again. At least 1.
+    /// How long a leader waits for a snapshot to be acknowledged before resending it. At least 1.
     pub snapshot_ticks: u32,
     /// Entries kept in memory below the snapshot ([`DEFAULT_TAIL_ENTRIES`]).
     pub tail_entries: u32,
     /// Applied entries after which a snapshot is due ([`DEFAULT_SNAPSHOT_ENTRIES`]). At least 1.
     pub snapshot_entries: u32,
-    /// Switches that break safety on purpose, so that a simulator can prove that it would notice. All off.
+    /// Switches that deliberately break safety, to prove that the simulator detects it. All off.
     #[doc(hidden)]
     #[serde(default, skip)]
     pub sabotage: Sabotage,
 }
 
-/// Each switch takes out one rule. For tests of the tests; nothing else ever sets one.
+/// Each switch disables one rule. Set only to validate the tests.
 #[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Sabotage {
-    /// Rule 1: a leader speaks, and is announced, before its term and vote are durable.
+    /// Rule 1: a leader sends, and is announced, before its term and vote are durable.
     pub send_before_durable: bool,
-    /// Rule 2: a leader that is no voter any more serves reads and keeps leading.
+    /// Rule 2: a leader that lost its vote keeps leading and serving reads.
     pub serve_as_non_voter: bool,
     /// Rule 4: messages and ticks reach the replica while an installed snapshot is not durable.
     pub step_during_install: bool,
@@ -66,14 +66,14 @@ pub struct Sabotage {
     pub ack_before_persist: bool,
     /// A replica stands for election while entries of its log are not durable.
     pub campaign_before_durable: bool,
-    /// Voters have no turns: all of them stand for election after the same time.
+    /// Campaigns are not staggered: all voters use the same election timeout.
     pub no_turns: bool,
 }
 
 /// Why a replica could not be started.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ReplicaError {
-    /// A setting makes no sense.
+    /// A setting is invalid.
     #[error("the replica's setting {setting} is {value}; it must be {must}")]
     Setting {
         /// The field of [`ReplicaConfig`].

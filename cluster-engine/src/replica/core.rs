@@ -22,7 +22,7 @@ const MAX_INFLIGHT_MESSAGES: usize = 64;
 /// How many bytes of committed entries raft-rs hands out at a time; the drain goes on until all are out.
 const MAX_COMMITTED_BYTES: u64 = 16 << 20;
 
-/// One replica of the log. See the module's text; created by [`Replica::start`], then driven by calls, each followed by
+/// One replica of the log; see the module docs. Created by [`Replica::start`], then driven by calls, each followed by
 /// [`Replica::drain`].
 ///
 /// No call panics on input that passed the checks; should raft-rs find a contradiction that they let through, the
@@ -91,13 +91,13 @@ impl fmt::Debug for Replica {
 }
 
 impl Replica {
-    /// Builds a replica on what its store gave back. It starts as a follower of nobody, whatever it was before.
+    /// Builds a replica from its store. It always starts as a follower with no leader.
     ///
-    /// The first [`Replica::drain`] hands out [`Out::Restored`] with the snapshot of the store (unless that is empty), then
-    /// the committed entries after it: the state machine is built from these alone.
+    /// The first [`Replica::drain`] emits [`Out::Restored`] with the store's snapshot (unless empty), then the
+    /// committed entries after it. The state machine is built from these alone.
     ///
     /// # Errors
-    /// A setting that makes no sense or a damaged store; both name what is wrong.
+    /// An invalid setting or a damaged store; both name the fault.
     pub fn start(config: ReplicaConfig, stored: Stored) -> Result<Replica, ReplicaError> {
         config.check()?;
         stored.check()?;
@@ -183,7 +183,7 @@ impl Replica {
         has_spoken && self.raw.raft.state == StateRole::Leader
     }
 
-    /// So many ticks from now on change nothing: a follower that has heard its leader waits for the next word.
+    /// How many upcoming ticks change nothing, while a follower awaits its leader's next message.
     pub fn idle_ticks(&self) -> u64 {
         let raft = &self.raw.raft;
         if raft.state != StateRole::Follower || raft.leader_id == 0 || self.is_installing() {
@@ -197,8 +197,7 @@ impl Replica {
     /// A message has arrived. It may come late, twice or out of order.
     ///
     /// # Errors
-    /// [`Rejected`] says why it was not taken. Nothing has changed then, and the sender will try again by itself, so a
-    /// driver only counts these.
+    /// [`Rejected`] gives the reason. Nothing has changed and the sender will retry, so a driver only counts these.
     pub fn receive(&mut self, message: RaftMessage) -> Result<(), Rejected> {
         message.check(self.config.id)?;
         if self.is_installing() {
@@ -235,8 +234,7 @@ impl Replica {
         }
     }
 
-    /// Batch `n`, and with it every batch before, is durable. Numbers that were never handed out, or that are old, are
-    /// ignored.
+    /// Marks batch `n` and all earlier batches durable. Stale or unissued numbers are ignored.
     pub fn persisted(&mut self, n: u64) {
         if n > self.issued || n <= self.durable {
             return;
@@ -246,8 +244,8 @@ impl Replica {
         self.set_wait();
     }
 
-    /// Stand for election now rather than at the next time-out. Ignored where that is not allowed. Harmless to repeat:
-    /// nobody's term rises before a majority would agree.
+    /// Campaigns now rather than at the next timeout, if allowed. Safe to repeat: no term rises unless a majority would
+    /// agree.
     pub fn campaign(&mut self) {
         if self.may_stand() && !self.is_installing() {
             // raft-rs refuses nothing here; it ignores the call on a leader.
@@ -269,7 +267,7 @@ impl Replica {
             && (self.is_promise_durable() || sabotage.send_before_durable)
     }
 
-    /// Who leads, as far as this replica knows. None also while it leads itself but may not serve.
+    /// The leader known to this replica. Also None while it is the leader but may not serve.
     pub fn leader(&self) -> Option<VoterId> {
         match self.raw.raft.leader_id {
             0 => None,
@@ -288,12 +286,12 @@ impl Replica {
         &self.voters
     }
 
-    /// How far the log is known to be committed.
+    /// The known commit index.
     pub fn committed(&self) -> u64 {
         self.raw.raft.raft_log.committed
     }
 
-    /// How far entries have been handed out for applying.
+    /// The last index emitted for applying.
     pub fn applied(&self) -> u64 {
         self.applied
     }
@@ -314,13 +312,13 @@ impl Replica {
         (self.raw.raft.raft_log.last_term(), self.last_index())
     }
 
-    /// From now on this replica may stand for election, or not.
+    /// Sets whether this replica may campaign.
     pub fn set_may_lead(&mut self, may_lead: bool) {
         self.config.may_lead = may_lead;
     }
 
-    /// Leader: a majority was heard from within the last `election_ticks`. Follower: a leader is known, which it is no
-    /// longer when it has been silent for an election time-out.
+    /// Leader: a majority was heard within the last `election_ticks`. Follower: a leader is known and was heard within
+    /// the election timeout.
     pub fn quorum_active(&self) -> bool {
         if !self.is_leader() {
             return self.leader().is_some();
@@ -331,18 +329,18 @@ impl Replica {
         self.voters.has_majority(&present)
     }
 
-    /// For how many ticks `id` has not been heard from; None for a stranger or one that was never heard.
+    /// Ticks since `id` was last heard; None if it is not a member or was never heard.
     pub fn silent_for(&self, id: VoterId) -> Option<u64> {
         self.heard.get(&id).map(|at| self.ticks - at)
     }
 
-    /// Leader: up to where the log of `id` is known to agree with ours.
+    /// Leader: the last index at which `id` is known to match this log.
     pub fn matched(&self, id: VoterId) -> Option<u64> {
         let leads = self.raw.raft.state == StateRole::Leader;
         self.raw.raft.prs().get(id.0).filter(|_| leads).map(|progress| progress.matched)
     }
 
-    /// How many batches are handed out and not durable yet.
+    /// How many emitted batches are not yet durable.
     pub fn unpersisted(&self) -> u64 {
         self.issued - self.durable
     }
@@ -352,13 +350,13 @@ impl Replica {
         self.unpersisted() > 0
     }
 
-    /// True while a leader's snapshot is on its way to the disk. Messages are refused and time stands still (rule 4).
+    /// True while a leader's snapshot is being persisted. Messages are rejected and ticks ignored (rule 4).
     pub fn is_installing(&self) -> bool {
         let under_way = self.installing.is_some() || self.raw.raft.raft_log.unstable_snapshot().is_some();
         under_way && !self.config.sabotage.step_during_install
     }
 
-    /// The newest snapshot that was handed out to be kept.
+    /// The newest snapshot emitted for persisting.
     pub fn snapshot(&self) -> &SnapshotImage {
         self.raw.store().image()
     }

@@ -23,17 +23,17 @@ pub const MAX_UNPERSISTED: u64 = 1024;
 /// How many entries a learner may lag behind and still get its vote.
 pub const PROMOTE_LAG_ENTRIES: u64 = 64;
 
-/// Something the caller has to do, in the order in which it was handed out.
+/// An action for the caller, to be carried out in the order emitted.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Out {
-    /// Make this batch durable, atomically and after every batch before it, then call `persisted(n)`. The replica itself
-    /// holds back what has to wait for it; what it hands out meanwhile may go on at once.
+    /// Make this batch durable, atomically and after all earlier ones, then call `persisted(n)`. The replica holds back
+    /// output that depends on it, so other output can be handled at once.
     Persist {
         /// 1, 2, 3, ... since the start of this replica.
         n: u64,
         writes: Vec<Write>,
     },
-    /// Send a message. It may be lost, doubled, delayed or overtaken.
+    /// Send a message. May be lost, duplicated, delayed or reordered.
     Send {
         /// The receiver, equal to `message.to`.
         to: VoterId,
@@ -50,7 +50,7 @@ pub enum Out {
     /// Replace the state machine by this state. Comes first after a start on a store that is not empty, and whenever a
     /// leader's snapshot has been installed and is durable.
     Restored(SnapshotImage),
-    /// Who leads has changed, as far as this replica knows.
+    /// The leader known to this replica has changed.
     Role {
         term: u64,
         /// The leader, when one is known.
@@ -58,11 +58,11 @@ pub enum Out {
         /// True when it is this replica, its term is durable and it is still a voter.
         is_leader: bool,
     },
-    /// A read is confirmed: nothing was acknowledged before it was asked for that is not in the state applied so far.
+    /// A read is confirmed: the applied state includes everything acknowledged before the request.
     ReadReady {
         /// What the caller passed to `read`.
         context: u64,
-        /// The index that was read at. Everything up to it came out before this.
+        /// The read index. All entries up to it have already been emitted.
         index: u64,
     },
     /// A read will not be confirmed, because leadership was lost. Ask the new leader.
@@ -77,13 +77,13 @@ pub enum Out {
 pub enum Payload {
     /// A proposal.
     Data(Bytes),
-    /// The voters from here on. Equal to the set before when the change had become impossible.
+    /// The new voters. Unchanged if the change was no longer possible.
     Voters(Voters),
     /// Nothing to apply; it only moves the index.
     Empty,
 }
 
-/// Why the replica does not do what it was asked. Nothing has changed.
+/// Why the replica refused a request. Nothing has changed.
 #[derive(Serialize, Deserialize, Debug, Clone, PartialEq, Eq, Error)]
 pub enum Refused {
     /// Only the leader does this.
@@ -92,7 +92,7 @@ pub enum Refused {
         /// Whom to ask instead.
         leader: Option<VoterId>,
     },
-    /// Leadership is on its way to another voter.
+    /// Leadership is being transferred.
     #[error("leadership is being handed over to {to}; ask it in a moment")]
     HandingOver {
         /// The next leader.
@@ -101,16 +101,16 @@ pub enum Refused {
     /// A leader first has to commit an entry of its own term.
     #[error("the leader of term {term} has committed nothing yet; ask again in a moment")]
     TooEarly { term: u64 },
-    /// Proposals without content are not told apart from a leader's own empty entries.
+    /// An empty proposal would be indistinguishable from a leader's own empty entries.
     #[error("the proposal is empty; propose at least one byte")]
     EmptyProposal,
     #[error("{size} bytes are more than the {limit} that are allowed; split them")]
     TooLarge {
-        /// What was asked.
+        /// Requested size.
         size: usize,
         limit: usize,
     },
-    /// Too much waits for a majority or for the disk.
+    /// The commit or disk backlog is full.
     #[error("too many proposals wait for a majority or for the disk; ask again when some are committed")]
     Full,
     #[error("{MAX_WAITING_READS} reads wait already; ask again in a moment")]
@@ -121,7 +121,7 @@ pub enum Refused {
     /// One change of the voters at a time.
     #[error("another change of the voters is under way; ask again when it is applied")]
     ChangePending,
-    /// The change makes no sense.
+    /// The change is invalid.
     #[error("{0}")]
     Change(String),
     /// A leader does not vote itself out.
@@ -144,7 +144,7 @@ pub enum Refused {
     SnapshotIndex {
         /// What was offered.
         index: u64,
-        /// The newest snapshot there is.
+        /// The newest snapshot's index.
         newest: u64,
         /// What is applied.
         applied: u64,
@@ -163,6 +163,6 @@ impl From<ChangeFault> for Refused {
     }
 }
 
-/// Where a proposal is in the log. It is committed when an entry with this index **and** this term comes out; another
-/// term at the index means it was lost.
+/// A proposal's log position. It is committed when an entry with this index **and** this term is emitted; another term
+/// at that index means it was lost.
 pub type Proposed = Position;

@@ -36,7 +36,7 @@ impl Replica {
         std::mem::take(&mut self.out)
     }
 
-    /// Has nothing come up since the last drain?
+    /// Whether there is nothing to drain.
     pub fn is_drained(&self) -> bool {
         self.out.is_empty() && self.reads.is_idle() && !self.raw.has_ready()
     }

@@ -40,17 +40,17 @@ impl Replica {
         }
     }
 
-    /// True when a proposal would be written at once: this replica leads, no batch is under way and nobody is being
-    /// handed the leadership.
+    /// True when a proposal would be written at once: this replica leads, and no batch or leadership transfer is in
+    /// progress.
     pub fn can_take_proposals(&self) -> bool {
         !self.is_waiting_for_disk() && self.check_leading().is_ok()
     }
 
-    /// Appends a change of the voters. Leader only, one at a time. It holds from `Payload::Voters` on; a later leader may
-    /// have dropped it.
+    /// Appends a voter change. Leader only, one at a time. It takes effect with `Payload::Voters`; a later leader may
+    /// drop it.
     ///
-    /// A replica that is removed should be kept running until a leader of the others is known: their majority may still
-    /// need its vote if word of the change was lost.
+    /// Keep a removed replica running until the others have a known leader: they may still need its vote if they missed
+    /// the change.
     ///
     /// # Errors
     /// [`Refused`]; nothing was appended.
@@ -114,13 +114,13 @@ impl Replica {
         Ok(())
     }
 
-    /// Gives up a hand-over under way, so that proposals are taken again.
+    /// Cancels a hand-over, so that proposals are accepted again.
     pub fn cancel_transfer(&mut self) {
         self.raw.raft.abort_leader_transfer();
     }
 
-    /// Keeps the state machine's state at `index` as the new snapshot and compacts the log below it. `data` is the state
-    /// after applying exactly the entries up to `index`; that may lie behind what is applied by now.
+    /// Stores the state at `index` as the new snapshot and compacts the log below it. `data` is the state after
+    /// applying exactly the entries up to `index`, which may trail the applied index.
     ///
     /// # Errors
     /// [`Refused`]; the old snapshot stays.
@@ -150,8 +150,8 @@ impl Replica {
         Ok(())
     }
 
-    /// True when the caller should take a snapshot: the log has grown by `snapshot_entries`, or a member has joined that
-    /// the newest snapshot does not name and that could not be filled from it (rule 7).
+    /// True when the caller should take a snapshot: the log has grown by `snapshot_entries`, or a new member is not
+    /// named in the newest snapshot and so cannot start from it (rule 7).
     pub fn snapshot_due(&self) -> bool {
         let newest = self.snapshot();
         let grown = self.applied - newest.index.min(self.applied);

@@ -17,7 +17,7 @@ pub const MAX_POSITION: u64 = 1 << 62;
 /// A place in the log.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Position {
-    /// 1 is the first entry of a cluster's life; 0 means "before everything".
+    /// 1 is a cluster's first entry; 0 means "before everything".
     pub index: u64,
     /// The term of the leader that wrote the entry.
     pub term: u64,
@@ -30,7 +30,7 @@ pub struct HardState {
     pub term: u64,
     /// Whom it voted for in that term; 0 for nobody yet.
     pub vote: u64,
-    /// Up to where it knows the log to be committed. May lag behind, never lies.
+    /// The known commit index. May lag, but is never too high.
     pub commit: u64,
 }
 
@@ -43,7 +43,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// Is nothing of `earlier` missing here?
+    /// Is this at or beyond `earlier`?
     #[must_use]
     pub fn covers(self, earlier: Reach) -> bool {
         self.term >= earlier.term && self.index >= earlier.index
@@ -56,12 +56,12 @@ impl Reach {
     }
 }
 
-/// What a node remembers of the store of another one.
+/// A node's record of another node's store.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Remembered {
-    /// The newest incarnation of a service that spoke for it.
+    /// The newest incarnation seen using it.
     pub incarnation: u64,
-    /// How far it has reached.
+    /// Its high-water marks.
     pub reach: Reach,
 }
 
@@ -108,17 +108,17 @@ pub enum Write {
     Hard(HardState),
     /// Never empty, without gaps. Removes every entry from `entries[0].index` on, then appends these.
     Entries(Vec<LogEntry>),
-    /// A leader's snapshot was installed: it replaces the snapshot **and the whole log**. Nothing that stood in the log
-    /// survives, above the index or below, because it did not agree with the snapshot.
+    /// An installed leader's snapshot. It replaces the snapshot **and the whole log**, above and below its index,
+    /// because the log did not match it.
     Snapshot(SnapshotImage),
     /// The replica's own snapshot at an applied index: it replaces the snapshot, entries up to and including its index
     /// go, and **every entry above stays**.
     Compact(SnapshotImage),
-    /// Replaces what is remembered of other stores.
+    /// Replaces the records of other stores.
     Memory(VecMap<VoterId, Remembered>),
 }
 
-/// Everything a store gives back at a start. The entries follow the snapshot without a gap.
+/// A store's contents at startup. The entries follow the snapshot without a gap.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Stored {
     /// The voter's promises.
@@ -127,19 +127,19 @@ pub struct Stored {
     pub snapshot: SnapshotImage,
     /// What follows the snapshot.
     pub entries: Vec<LogEntry>,
-    /// What is remembered of the stores of other nodes.
+    /// Records of other nodes' stores.
     pub memory: VecMap<VoterId, Remembered>,
 }
 
 /// Why a store cannot be used. None of these can come from the writes of a replica: the store was damaged or mixed up.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StoreFault {
-    /// The entry at this place of the list has another index than its place demands.
+    /// An entry's index does not match its position in the list.
     #[error("log entry {expected} is missing, entry {found} is in its place; rebuild this store from its peers")]
     Gap {
-        /// The index that should stand there.
+        /// The expected index.
         expected: u64,
-        /// The index that stands there.
+        /// The actual index.
         found: u64,
     },
     /// Terms never fall from one entry to the next.
@@ -153,7 +153,7 @@ pub enum StoreFault {
         /// The term of the last entry.
         log: u64,
     },
-    /// Committed entries are not there.
+    /// Committed entries are missing.
     #[error("entry {commit} is committed but the log ends at {last}; rebuild this store from its peers under a new id")]
     CommitBeyondLog {
         /// The committed index.
@@ -174,7 +174,7 @@ pub enum StoreFault {
     /// Forcing quorum on an empty store would make an empty cluster out of nothing.
     #[error("the store is empty and holds no cluster state; force quorum on a node that was a member")]
     Empty,
-    /// What an entry or a snapshot carries cannot be read.
+    /// An entry's or snapshot's payload is unreadable.
     #[error("the data of entry {0} cannot be read; it was written by another version, or is damaged")]
     Unreadable(u64),
     /// Id 0 means "nobody".
@@ -183,8 +183,8 @@ pub enum StoreFault {
 }
 
 impl Stored {
-    /// The first store of a new cluster: `data` is the first state, at index 1 and term 1. All first voters and learners
-    /// start from an equal one.
+    /// A new cluster's initial store: `data` is the state at index 1 and term 1. All initial voters and learners start
+    /// from identical stores.
     pub fn first(voters: Voters, data: Vec<u8>) -> Stored {
         Stored {
             hard: HardState { term: 1, vote: 0, commit: 1 },
@@ -235,7 +235,7 @@ impl Stored {
         }
     }
 
-    /// Checks what a store gave back before a replica is built on it.
+    /// Checks a store's contents before a replica is built on them.
     ///
     /// # Errors
     /// The first fault found. The store is not touched.
@@ -274,10 +274,10 @@ impl Stored {
 
     /// Force quorum: turns the store of one survivor into a cluster of its own (docs/raft.md section 6).
     ///
-    /// Called on the closed store of the node that was started with `/fq`. The tail of the log stays, because it may hold
-    /// writes that were acknowledged; changes of the voters in it become empty entries, because they speak of members
-    /// that are gone. The caller must raise the cluster's incarnation number as well, or the old stores can make a second
-    /// majority, and must give every node that comes back a new id and an empty store.
+    /// Called on the closed store of the node started with `/fq`. The log's tail is kept, because it may hold
+    /// acknowledged writes; voter changes in it become empty entries, because they refer to former members. The caller
+    /// must also raise the lineage number, or the old stores could form a second majority, and must give every
+    /// returning node a new id and an empty store.
     ///
     /// # Errors
     /// [`StoreFault::Empty`] on a store that never belonged to a cluster, or what [`Stored::check`] finds.

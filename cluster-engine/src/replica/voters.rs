@@ -11,7 +11,7 @@ use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// The most voters and learners one set may hold: 64 nodes, as many stores on their way in or out, and witnesses.
+/// The most voters and learners in a set: 64 nodes, as many stores joining or leaving, and witnesses.
 pub const MAX_MEMBERS: usize = 130;
 
 /// The identity of one store during its lifetime. Never 0; never used again after a store was wiped.
@@ -29,9 +29,9 @@ impl fmt::Display for VoterId {
 /// The set of replicas at one index of the log, sorted by id.
 #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Voters {
-    /// Those who elect a leader and of whom a majority makes an entry committed.
+    /// Replicas that elect the leader; a majority of them commits an entry.
     pub voters: VecSet<VoterId>,
-    /// Those who receive the log without a say (node weight 0, newcomers, every node under disk-only quorum).
+    /// Non-voting replicas (node weight 0, newcomers, every node under disk-only quorum).
     pub learners: VecSet<VoterId>,
 }
 
@@ -66,7 +66,7 @@ impl Voters {
         self.voters.contains(&id) || self.learners.contains(&id)
     }
 
-    /// True when nobody is named at all: the state of a newcomer's empty store.
+    /// True when there are no members, as in a newcomer's empty store.
     pub fn is_empty(&self) -> bool {
         self.voters.is_empty() && self.learners.is_empty()
     }
@@ -103,11 +103,11 @@ impl Voters {
     }
 }
 
-/// One step from a set of voters to the next. At most one vote is added or taken per step, so that every majority
-/// before and every majority after share a member.
+/// One change to the voter set. At most one vote is added or removed per step, so every old majority overlaps every new
+/// one.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, Hash, Debug)]
 pub enum VoterChange {
-    /// A new store joins without a vote and is filled by a snapshot.
+    /// A new store joins without a vote and receives a snapshot.
     AddLearner(VoterId),
     /// A learner that has caught up gets its vote.
     Promote(VoterId),
@@ -117,10 +117,10 @@ pub enum VoterChange {
     Remove(VoterId),
 }
 
-/// Why a change makes no sense for the set it was asked for.
+/// Why a change is invalid for the given set.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ChangeFault {
-    /// The new one is there already.
+    /// It is already a member.
     #[error("{0} is a member already; nothing to add")]
     AlreadyMember(VoterId),
     /// Only a learner can be promoted.
@@ -141,7 +141,7 @@ pub enum ChangeFault {
 }
 
 impl VoterChange {
-    /// Whom the change is about.
+    /// The affected replica.
     pub fn subject(self) -> VoterId {
         match self {
             VoterChange::AddLearner(id)

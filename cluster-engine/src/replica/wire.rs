@@ -15,17 +15,17 @@ use super::voters::{VoterId, VotersFault};
 
 /// The most entries in one message. A message is filled up to [`MAX_MESSAGE_BYTES`], and no entry is below 4 bytes.
 pub const MAX_ENTRIES_PER_MESSAGE: usize = MAX_MESSAGE_BYTES / 4;
-/// Up to how many bytes of entries a leader puts into one message (a single larger entry still travels).
+/// The most entry bytes that a leader puts in one message (a single larger entry is still sent).
 pub const MAX_MESSAGE_BYTES: usize = 1 << 20;
-/// The longest `context`: the mark of a hand-over or the number of a round of reads.
+/// The longest `context`: a hand-over marker or a read round number.
 pub const MAX_CONTEXT_BYTES: usize = 32;
 
-/// The kinds of messages that travel. Everything else in raft-rs is local and is never accepted from outside.
+/// The message kinds sent between replicas. All others in raft-rs are local and never accepted from outside.
 #[derive(Serialize, Deserialize, Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum MessageKind {
     /// Leader to follower: entries, and how far the log is committed.
     Append,
-    /// The answer: up to where the logs agree.
+    /// The response: how far the logs match.
     AppendResponse,
     /// A candidate asks for a vote.
     RequestVote,
@@ -49,7 +49,7 @@ pub struct RaftMessage {
     pub kind: MessageKind,
     pub to: VoterId,
     pub from: VoterId,
-    /// The sender's term (of a pre-vote: the term it would stand in). Never 0.
+    /// The sender's term (for a pre-vote, the proposed term). Never 0.
     pub term: u64,
     /// Append, votes: the term of the entry at `index`. Rejected appends: the term at `reject_hint`.
     pub log_term: u64,
@@ -57,7 +57,7 @@ pub struct RaftMessage {
     pub index: u64,
     /// Append: what follows `index`, without gaps.
     pub entries: Vec<LogEntry>,
-    /// How far the sender knows the log to be committed.
+    /// The sender's commit index.
     pub commit: u64,
     /// Votes: the term of the entry at `commit`.
     pub commit_term: u64,
@@ -71,7 +71,7 @@ pub struct RaftMessage {
     pub context: Vec<u8>,
 }
 
-/// Why a message was not taken. The replica is unchanged; a message is like a lost one.
+/// Why a message was rejected. The replica is unchanged, as if it had been lost.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum Rejected {
     /// It is for somebody else.
@@ -91,13 +91,13 @@ pub enum Rejected {
         field: &'static str,
         value: u64,
     },
-    /// A field is filled that this kind does not have, or is missing.
+    /// A field is missing, or is not allowed for this kind.
     #[error("{kind:?} with {fault}; the sender runs another version or is damaged")]
     Malformed { kind: MessageKind, fault: &'static str },
     /// The voters of a snapshot are unusable.
     #[error("the voters of the snapshot are unusable: {0}")]
     Voters(#[from] VotersFault),
-    /// It speaks of entries that this log does not have.
+    /// It refers to entries beyond this log.
     #[error(
         "the message speaks of entry {index}, the log ends at {last}; the sender mistakes this replica for another"
     )]
@@ -109,7 +109,7 @@ pub enum Rejected {
     /// It contradicts what is committed here. Two clusters have met, or a store was damaged.
     #[error("entry {index} is committed here with another term; the sender belongs to another history")]
     Contradicts { index: u64 },
-    /// The sender is no member.
+    /// Sent by a non-member.
     #[error("{0} is not a member and has nothing to answer")]
     Stranger(VoterId),
     /// A leader's snapshot is not durable yet.

@@ -14,7 +14,7 @@ use super::objects::{ClusterState, Group, MoveKind};
 use super::property::Kind;
 use crate::{Guid, NodeId, Refusal, code};
 
-/// What an affinity rule can say of its groups: the word of the cmdlets, and the number of `RuleType`.
+/// The affinity rule types: each one's cmdlet name and `RuleType` value.
 pub const RULE_TYPES: [(&str, u32); 4] =
     [("SameFaultDomain", 1), ("SameNode", 2), ("DifferentFaultDomain", 3), ("DifferentNode", 4)];
 

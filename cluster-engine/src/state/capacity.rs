@@ -32,12 +32,12 @@ const ALWAYS: u32 = 2;
 /// So often.
 const EVERY: Millis = Millis::seconds(1800);
 
-/// What follows from scarce memory.
+/// State for memory shortages.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Capacity {
     /// Groups that were taken offline in favour of others, and for which ones.
     pub preempted: VecMap<Guid, Guid>,
-    /// When the balancer looks next.
+    /// When the balancer runs next.
     pub balance_at: Option<Time>,
 }
 

@@ -9,7 +9,7 @@ use super::objects::ClusterState;
 use crate::{Guid, Refusal, code};
 
 impl ClusterState {
-    /// The checkpoints of a resource: the path of each in the cluster registry, and the key of the nodes' registries that it keeps.
+    /// A resource's checkpoints: each one's path in the cluster registry, and the node registry key that it saves.
     #[must_use]
     pub fn checkpoints(&self, resource: Guid) -> Vec<(String, String)> {
         let folder = self.hive.key(&path(&resource.to_string()));

@@ -26,15 +26,15 @@ pub(super) const DO_NOT_START: u32 = 1;
 /// The last start of the whole cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ColdStart {
-    /// The log index at which a node started last.
+    /// The log index of the latest node start.
     pub last_start: u64,
-    /// Groups that are not started, although they are wanted online.
+    /// Groups kept offline despite their persistent state.
     pub kept: VecSet<Guid>,
     /// Groups that wait for their preferred nodes.
     pub waiting: VecSet<Guid>,
     /// Until then.
     pub until: Option<Time>,
-    /// Nodes that have started since. The state may show others as up that died with the cluster.
+    /// Nodes started since then. Others may have died with the cluster yet still appear up.
     pub started: VecSet<NodeId>,
 }
 

@@ -22,7 +22,7 @@ use crate::{Guid, Lineage, NodeId, RequestId};
 pub struct Proposal {
     /// Whose request it is. A proposal whose id was applied before has no effect.
     pub id: RequestId,
-    /// The proposer has heard the outcome of every request of this incarnation below this number.
+    /// The proposer has the outcome of all this incarnation's requests below this number.
     pub done_below: u64,
     pub command: Command,
 }
@@ -38,8 +38,8 @@ pub struct LogBatch {
 
 /// A change of the replicated state.
 ///
-/// Objects are named by id. Names given by people are resolved by the API against the state it reads; a name that went
-/// away meanwhile is refused when the command is applied.
+/// Objects are identified by id. The API resolves names against the state it reads; if the object is gone by the time
+/// the command is applied, it is refused.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     // ---- groups ----
@@ -57,7 +57,7 @@ pub enum Command {
     OfflineGroup { group: Guid },
     /// MoveClusterGroup. `None`: the best node by the placement rules.
     MoveGroup { group: Guid, to: Option<NodeId> },
-    /// CancelClusterGroupOperation: a move that has not changed the owner yet is given up.
+    /// CancelClusterGroupOperation: cancels a move that has not yet changed the owner.
     CancelMove { group: Guid },
     // ---- resources ----
     /// CreateClusterResource. The resource starts offline.
@@ -103,10 +103,9 @@ pub enum Command {
     NodeLeaving { node: NodeId, incarnation: u64, drain: bool },
     /// The service of a node stops now; nothing of it runs any more.
     NodeLeft { node: NodeId, incarnation: u64 },
-    /// The leader heard nothing of that incarnation of the node for the threshold.
+    /// The leader has not heard that incarnation for the detection time.
     NodeDown { node: NodeId, incarnation: u64 },
-    /// The fence delay after the fall at log index `down_at` is over: nothing of that incarnation of the node can be
-    /// running.
+    /// The fence delay since the node went down at log index `down_at` has elapsed: that incarnation runs nothing.
     NodeFenced { node: NodeId, incarnation: u64, down_at: u64 },
     /// That incarnation of the node lost the quorate leader, terminated all its resources, and is back.
     ResourcesLost { node: NodeId, incarnation: u64 },
@@ -129,24 +128,24 @@ pub enum Command {
     RenewWitness { voter: VoterId },
     /// This node was started with force quorum: its database is authoritative, in a new lineage.
     QuorumForced { node: NodeId, incarnation: u64, lineage: Lineage },
-    /// All of these in order, or none: a refusal of one takes back those before it.
+    /// Applies all of these in order, or none: a refusal rolls back earlier ones.
     Together { commands: Vec<Command> },
     /// Carries out one of the above although a resource is locked (the flag IGNORE_RESOURCE_STATUS).
     Regardless { command: Box<Command> },
     // ---- from the nodes ----
     /// SetResourceLockedMode of the library on the owner node. `None`: unlocked.
     LockResource { resource: Guid, reason: Option<u32> },
-    /// What a resource answered when it was asked whether its group may be drained: a Win32 code.
+    /// A resource's response, as a Win32 code, to whether its group may be drained.
     DrainAnswered { resource: Guid, round: u64, code: u32 },
-    /// What became of a call to a resource.
+    /// The outcome of a resource call.
     Report { resource: Guid, generation: u64, status: Status },
     /// Cluster time has reached a deadline.
     Tick { at: Time },
     /// Stop-Cluster: every group goes offline on its owner, then all services stop. The next start begins where this ends.
     StopCluster,
     // ---- the whole configuration ----
-    /// What `.reg` text says becomes the configuration: keys to create, values to set, and what to delete. `exact`: a key that
-    /// the text has becomes what it is there, and what it has beyond that is deleted.
+    /// Imports `.reg` text: keys to create, values to set, and deletions. `exact`: each key in the text is made to
+    /// match it, and anything extra is deleted.
     Import { text: Batch, exact: bool },
     // ---- every kind of object ----
     /// SetClusterName, SetClusterNetworkName and related functions.
@@ -167,12 +166,12 @@ pub enum Command {
     // ---- more ----
     /// SetClusterNetworkPriorityOrder.
     SetNetworkPriorities { networks: Vec<Guid> },
-    /// Add-ClusterCheckpoint: a key of the nodes' registries, and what it has on the owner.
+    /// Add-ClusterCheckpoint: a node registry key, and its contents on the owner.
     AddCheckpoint { resource: Guid, key: String, content: String },
     /// Remove-ClusterCheckpoint.
     DeleteCheckpoint { resource: Guid, key: String },
     // New commands stand at the end, with a level of their own (`functional_level`): logs are read by place.
-    /// The node starts, and found no member alive when it had applied everything up to `seen`: the cluster starts with it.
+    /// A cold start: the starting node found no live member after applying everything up to `seen`.
     ClusterStarts { node: NodeId, seen: u64 },
     /// That incarnation of the node had no lease for a while, and is back with these resources still running.
     NodeReturned { node: NodeId, incarnation: u64, running: Vec<Guid> },
@@ -180,11 +179,11 @@ pub enum Command {
     EmbeddedFailure { resource: Guid, code: u32 },
     /// The node has these addresses, each on a network of its own: `127.1.0.1/16`.
     SetInterfaces { node: NodeId, addresses: Vec<String> },
-    /// What the nodes hear on each network has changed: these links are lost, and no others.
+    /// Network connectivity changed: exactly these links are lost.
     LinksChanged { lost: VecSet<LostLink> },
-    /// The program that this node runs now reaches this functional level.
+    /// This node's program now supports this functional level.
     ProgramReaches { node: NodeId, level: FunctionalLevel },
-    /// ClusterUpgradeFunctionalLevel: as high as all nodes reach. Without `perform` it is only checked.
+    /// ClusterUpgradeFunctionalLevel: to the highest all nodes support. A dry run without `perform`.
     UpdateLevel { perform: bool },
 }
 
@@ -200,7 +199,7 @@ pub enum Failback {
     Policy,
 }
 
-/// How what a group or a group set depends on changes.
+/// A change to a group's or group set's dependencies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Providers {
     Add(Object),
@@ -209,7 +208,7 @@ pub enum Providers {
     All(String),
 }
 
-/// What an accepted command answers.
+/// An accepted command's result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
     /// Done, and nothing is left to do.
@@ -219,7 +218,7 @@ pub enum Answer {
     /// The ids of a node that was added.
     Node {
         node: NodeId,
-        /// The id of its store as a voter.
+        /// Its store's voter id.
         voter: VoterId,
     },
     /// An import was carried out.

@@ -22,7 +22,7 @@ pub struct ClusterConfig {
     pub name: String,
     /// `ClusterInstanceID`.
     pub id: Guid,
-    /// `SameSubnetDelay`, or that of a cluster that stands further apart (`sites`): between heartbeats.
+    /// The heartbeat interval: `SameSubnetDelay`, or its equivalent for a stretched cluster (`sites`).
     pub heartbeat_delay: Millis,
     /// `SameSubnetThreshold`, or as above: missed heartbeats until a node is down.
     pub heartbeat_threshold: u32,
@@ -45,7 +45,7 @@ pub struct ClusterConfig {
     /// `QuarantineDuration`; `None`: until it is cleared.
     pub quarantine_duration: Option<Millis>,
     // Fields that are not written down: see `stored`.
-    /// Which properties say how heartbeats go: `SameSubnet`, `CrossSubnet` or `CrossSite`.
+    /// Which heartbeat properties apply: `SameSubnet`, `CrossSubnet` or `CrossSite`.
     #[serde(skip)]
     pub heartbeat_span: &'static str,
     /// `IgnorePersistentStateOnStartup`.
@@ -57,10 +57,10 @@ pub struct ClusterConfig {
     /// `ShutdownTimeoutInMinutes`.
     #[serde(skip)]
     pub shutdown_timeout: Millis,
-    /// `AddEvictDelay`, when somebody has set it.
+    /// `AddEvictDelay`, if set.
     #[serde(skip)]
     pub add_evict_delay: Option<Millis>,
-    /// `DisableGroupPreferredOwnerRandomization`: nodes that are no preferred owners are tried in the order of their ids.
+    /// `DisableGroupPreferredOwnerRandomization`: non-preferred nodes are tried in id order.
     #[serde(skip)]
     pub orders_by_id: bool,
     /// `PreferredSite`; empty: none.
@@ -78,10 +78,10 @@ pub struct ClusterConfig {
     /// `MinimumNeverPreemptPriority`.
     #[serde(skip)]
     pub never_preempt: u32,
-    /// `ClusterLogLevel`, when somebody has set it: 0 nothing, 1 errors, 2 warnings, 3 information, more: everything.
+    /// `ClusterLogLevel`, if set: 0 nothing, 1 errors, 2 warnings, 3 information, higher: everything.
     #[serde(skip)]
     pub log_level: Option<u32>,
-    /// `ClusterLogSize` in bytes, when somebody has set it.
+    /// `ClusterLogSize` in bytes, if set.
     #[serde(skip)]
     pub log_bytes: Option<u64>,
     /// `LogResourceControls`: control codes that clients send are written to the cluster log.
@@ -181,7 +181,7 @@ pub struct NodeConfig {
     /// `FaultDomainId` in parts: site, rack, chassis.
     #[serde(skip)]
     pub domain: Vec<String>,
-    /// Private property `Memory`: what it has for groups, MB; `None`: it does not say.
+    /// Private property `Memory`: MB available to groups; `None`: unspecified.
     #[serde(skip)]
     pub memory: Option<u64>,
 }
@@ -320,7 +320,7 @@ pub struct ResourceConfig {
     pub possible: Option<Vec<NodeId>>,
     /// What it depends on.
     pub dependencies: Expression,
-    /// `Characteristics`, as its library said last.
+    /// `Characteristics`, as last reported.
     pub characteristics: u32,
     /// `EmbeddedFailureAction`: 0 nothing, 1 an event, 2 the resource fails.
     #[serde(skip)]
@@ -328,7 +328,7 @@ pub struct ResourceConfig {
     /// Private property `StartMemory`: what it needs, MB.
     #[serde(skip)]
     pub memory: u64,
-    /// Private property `MaintenanceMode`: nobody asks whether it is alive.
+    /// Private property `MaintenanceMode`: health checks are suspended.
     #[serde(skip)]
     pub in_maintenance: bool,
 }

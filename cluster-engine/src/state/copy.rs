@@ -31,11 +31,11 @@ pub struct OwnCluster {
 }
 
 impl OwnCluster {
-    /// The first store of the new cluster, with everything that the copied one holds. What was not committed in the original
-    /// when it was copied is part of it: it may have been acknowledged.
+    /// The new cluster's initial store, with everything in the copied one. Uncommitted entries are included, because
+    /// they may have been acknowledged.
     ///
     /// # Errors
-    /// [`StoreFault`]: the copy is empty, or makes no sense.
+    /// [`StoreFault`]: the copy is empty or inconsistent.
     pub fn stored(&self, copied: &Stored) -> Result<Stored, StoreFault> {
         copied.check()?;
         if copied.snapshot.index == 0 {

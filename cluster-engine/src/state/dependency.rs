@@ -31,7 +31,7 @@ impl Expression {
         self.providers().any(|p| p == provider)
     }
 
-    /// With one more set of one provider, as AddClusterResourceDependency makes it.
+    /// Adds a single-provider set, as AddClusterResourceDependency does.
     #[must_use]
     pub fn with(&self, provider: Guid) -> Expression {
         let mut sets = self.sets.clone();
@@ -39,7 +39,7 @@ impl Expression {
         Expression { sets }
     }
 
-    /// Without a provider; a set that becomes empty goes away.
+    /// Removes a provider, and any set that becomes empty.
     #[must_use]
     pub fn without(&self, provider: Guid) -> Expression {
         let sets = self.sets.iter().map(|set| set.iter().copied().filter(|p| *p != provider).collect::<Vec<_>>());
@@ -71,7 +71,7 @@ impl Expression {
         Ok(Expression { sets })
     }
 
-    /// Reads the normal form that is in the registry. What cannot be read counts as no dependency.
+    /// Parses the normal form stored in the registry. Invalid text means no dependencies.
     #[must_use]
     pub fn from_stored(text: &str) -> Expression {
         let by_id = |id: &str| id.parse().map_err(|()| Refusal::new(code::ERROR_RESOURCE_NOT_FOUND, "not an id"));

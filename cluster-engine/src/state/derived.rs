@@ -67,8 +67,8 @@ impl ClusterState {
         }
     }
 
-    /// Which monitor process hosts the resource (reference 1.1). What quorum rests on shares none with libraries of users,
-    /// whatever group it is in: the quorum resource, and every storage that can become it while it is online.
+    /// Which monitor process hosts the resource (reference 1.1). The quorum resource, and any storage that could become
+    /// it while online, never shares one with user libraries, whatever its group.
     #[must_use]
     pub fn monitor_of(&self, resource: &Resource) -> MonitorKey {
         self.monitor_in(resource, self.groups.get(&resource.group))

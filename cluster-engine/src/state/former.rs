@@ -23,7 +23,7 @@ const HEARD_AFTER: u64 = 2;
 pub struct Former {
     /// The detection time.
     pub detection: Option<(Millis, Time)>,
-    /// What groups could do on an isolated node.
+    /// How long groups could run while isolated.
     pub resilience: VecMap<Guid, (Millis, Time)>,
 }
 

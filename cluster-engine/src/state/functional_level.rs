@@ -30,7 +30,7 @@ pub struct FunctionalLevel(pub u32);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Release {
     pub level: FunctionalLevel,
-    /// The first version of Wolfden that reaches it.
+    /// The first Wolfden version to support it.
     pub program: &'static str,
     /// The number of [`Command`] variants at this level.
     pub commands: u32,
@@ -45,7 +45,7 @@ impl FunctionalLevel {
     /// The highest level that this program supports.
     pub const OWN: FunctionalLevel = LEVELS[LEVELS.len() - 1].level;
 
-    /// The level from which on a command may be proposed.
+    /// The lowest level that allows a command.
     #[must_use]
     pub fn of_command(command: &Command) -> FunctionalLevel {
         match command {
@@ -86,7 +86,7 @@ impl fmt::Display for FunctionalLevel {
 pub struct Programs {
     /// The level of the cluster.
     pub level: FunctionalLevel,
-    /// How far the programs of the nodes reach; a node that is not here has never said more than the first level.
+    /// The highest level that each node supports. A node not listed has only ever reported the first level.
     pub reach: VecMap<NodeId, FunctionalLevel>,
     /// The version of the program that each node started last.
     pub versions: VecMap<NodeId, String>,
@@ -119,7 +119,7 @@ impl ClusterState {
         Ok(Answer::Done)
     }
 
-    /// May a node work in this cluster whose program reaches so far?
+    /// Checks that a node supporting this level may run here.
     ///
     /// # Errors
     /// 5075, with what to do.

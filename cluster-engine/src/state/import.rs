@@ -52,7 +52,7 @@ impl ClusterState {
         }
     }
 
-    /// What an import would come to now; nothing changes. `text` and `exact` as in [`Command::Import`](super::Command::Import).
+    /// A dry run of an import. `text` and `exact` as in [`Command::Import`](super::Command::Import).
     ///
     /// # Errors
     /// When it would be refused, with the same reason.

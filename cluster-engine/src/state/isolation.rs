@@ -38,7 +38,7 @@ impl ClusterState {
         (runs && period.0 > 0).then(|| since + period)
     }
 
-    /// Does it run on an isolated node, as far as anybody knows?
+    /// Is it presumed to be running on an isolated node?
     #[must_use]
     pub fn is_unmonitored(&self, group: &Group) -> bool {
         self.stays_until(group).is_some_and(|until| until > self.at)

@@ -22,9 +22,9 @@ pub enum InterfaceState {
     Unavailable = 0,
     /// Nobody hears the node there, and others hear each other.
     Failed = 1,
-    /// Somebody does not hear the node there, and it may be the fault of either.
+    /// Some node cannot hear it there, and either could be at fault.
     Unreachable = 2,
-    /// Everybody hears it whose own interface has not failed.
+    /// Heard by every node whose interface has not failed.
     Up = 3,
 }
 
@@ -67,7 +67,7 @@ impl NetworkState {
 }
 
 impl ClusterState {
-    /// The network with this id, where there are several. Nobody is missed on a single one without being down.
+    /// The network with this id, if there are several. With only one, an unreachable node is simply down.
     #[must_use]
     pub fn one_of_several(&self, id: &str) -> Option<&Network> {
         let networks = &self.config.networks;

@@ -34,9 +34,9 @@ pub struct Network {
     pub name: String,
     /// Property Role: 0 none, 1 nodes, 2 clients, 3 both.
     pub role: u32,
-    /// Its subnet: address and mask; `None` while no node has said.
+    /// Its address and mask; `None` until a node reports them.
     pub subnet: Option<Subnet>,
-    /// The interfaces on it, by the nodes.
+    /// Its interfaces, by node.
     pub interfaces: VecMap<NodeId, Interface>,
 }
 
@@ -62,7 +62,7 @@ impl Network {
     }
 }
 
-/// The addresses of a network: what they begin with, and how much of them that is.
+/// A network's address range: a prefix and its length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Subnet {
     address: u32,
@@ -70,7 +70,7 @@ pub struct Subnet {
 }
 
 impl Subnet {
-    /// All loopback addresses: the subnet of a network of which nobody has said more.
+    /// All loopback addresses: the default subnet of a network.
     pub const LOOPBACK: Subnet = Subnet { address: 0x7F00_0000, mask: 0xFF00_0000 };
 
     /// Reads `127.1.0.1/16`: the subnet, and the address without the length.

@@ -21,7 +21,7 @@ impl ClusterState {
         })
     }
 
-    /// A node by name, without case, or by id.
+    /// A node by id or case-insensitive name.
     #[must_use]
     pub fn find_node(&self, name: &str) -> Option<&Node> {
         let by_name = cluster_api::names::find(self.nodes.values(), name, |n| &n.config.name);

@@ -61,7 +61,7 @@ impl Object {
         }
     }
 
-    /// The object with this id, which need not be there.
+    /// The object with this id, which need not exist.
     #[must_use]
     pub fn from_id(kind: Kind, id: &str) -> Option<Object> {
         let guid = || id.parse::<Guid>().ok();
@@ -97,7 +97,7 @@ impl Object {
     }
 }
 
-/// The key below which the objects of a kind stand.
+/// The parent key of all objects of a kind.
 #[must_use]
 pub fn folder(kind: Kind) -> &'static str {
     match kind {
@@ -113,7 +113,7 @@ pub fn folder(kind: Kind) -> &'static str {
     }
 }
 
-/// What people call a kind of object, and the code that says that one of them is not there.
+/// The display name of a kind of object, and its not-found error code.
 #[must_use]
 pub fn kind_word(kind: Kind) -> (&'static str, u32) {
     match kind {
@@ -156,8 +156,8 @@ impl ClusterState {
         }
     }
 
-    /// An object by name or id, as `OpenClusterResource` and related functions find them (reference 08.1): without
-    /// regard to case, and by its name first. A resource type has a second name, which is shown to people.
+    /// Finds an object by name or id like `OpenClusterResource` and related functions (reference 08.1): ignoring case,
+    /// and by name first. A resource type also has a display name.
     ///
     /// # Errors
     /// [`ClusterState::missing`].
@@ -182,7 +182,7 @@ impl ClusterState {
         found.ok_or_else(|| self.missing(kind, name))
     }
 
-    /// The refusal for an object that is not there: the code of its kind, and the names that there are.
+    /// The refusal for a missing object: its kind's error code, and the existing names.
     #[must_use]
     pub fn missing(&self, kind: Kind, name: &str) -> Refusal {
         let (word, code) = kind_word(kind);
@@ -198,10 +198,10 @@ impl ClusterState {
         Refusal::new(code, format!("There is no {word} '{name}'. {listed}")).fact("Name", name)
     }
 
-    /// The name of an object that is there.
+    /// The name of an existing object.
     ///
     /// # Errors
-    /// The code of its kind when it is not.
+    /// Its kind's not-found code.
     pub fn name_of(&self, object: &Object) -> Result<String, Refusal> {
         let found = match object {
             Object::Cluster => Some(self.config.name.clone()),

@@ -383,7 +383,7 @@ impl ClusterState {
         }
     }
 
-    /// The next time at which something is due by itself.
+    /// When the next timed action is due.
     #[must_use]
     pub fn next_deadline(&self) -> Option<crate::Time> {
         let resources = self.resources.values().flat_map(|r| [r.restart_at, r.retry_at]);

@@ -17,7 +17,7 @@ pub enum Support {
 /// A common property and how far it is supported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parity {
-    /// Of which kind of object.
+    /// The kind of object.
     pub object: Kind,
     /// Its name, as in the table of properties.
     pub name: &'static str,

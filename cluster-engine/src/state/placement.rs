@@ -22,7 +22,7 @@ pub struct Decision {
     pub candidates: Vec<Candidate>,
 }
 
-/// What was thought of one node.
+/// The assessment of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
     pub node: NodeId,

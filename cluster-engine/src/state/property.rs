@@ -13,9 +13,9 @@ use crate::{Refusal, code};
 /// One common property.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Property {
-    /// Of which kind of object.
+    /// The kind of object.
     pub object: Kind,
-    /// Its name; compared without case.
+    /// Its name, case-insensitive.
     pub name: &'static str,
     /// REG type of its value.
     pub kind: ValueType,
@@ -66,7 +66,7 @@ pub fn read(hive: &Hive, property: &Property, path: &str) -> Option<Value> {
     }
 }
 
-/// Checks a value that somebody wants to set. `None` resets to the default.
+/// Validates a new value. `None` resets to the default.
 ///
 /// # Errors
 /// 87 for an unknown name or a value out of range, 5089 for a property that only the service sets, 5895 for a value of

@@ -30,12 +30,12 @@ pub struct Quorum {
     pub voters: Voters,
     /// The lineage of this state; raised by force quorum.
     pub lineage: Lineage,
-    /// FixQuorum: this node forced quorum, and quorum settings are ignored until the normal vote count is there again.
+    /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count is restored.
     pub forced_by: Option<NodeId>,
-    /// The witness, when the model has one. One that has been replaced or given up stays until its vote is taken: as long
-    /// as it has that, it may be all that makes a majority.
+    /// The witness, if the model has one. A replaced or removed witness stays until it loses its vote, which a majority
+    /// may depend on until then.
     pub witness: Option<WitnessState>,
-    /// The quorum resource that comes after a witness that is leaving.
+    /// The quorum resource that replaces a departing witness.
     pub successor: Option<(Guid, Witness)>,
 }
 
@@ -45,11 +45,11 @@ pub struct WitnessState {
     /// The quorum resource.
     pub resource: Guid,
     pub kind: Witness,
-    /// The id of its store as a voter. Belongs to one lifetime of that store.
+    /// Its store's voter id, valid for that store's lifetime.
     pub voter: VoterId,
-    /// Where it votes, as far as the cluster has agreed on it.
+    /// Its host, as agreed by the cluster.
     pub host: Option<WitnessHost>,
-    /// Another quorum was chosen; it ends when its vote is taken.
+    /// The quorum changed; it leaves once it loses its vote.
     pub is_leaving: bool,
 }
 
@@ -78,7 +78,7 @@ impl ClusterState {
         self.resources.get(&self.quorum.witness.as_ref()?.resource)
     }
 
-    /// The quorum resource that was chosen: while a witness is leaving, the one that comes after it. What is shown to people.
+    /// The configured quorum resource, as shown to users. While a witness is leaving, this is its successor.
     #[must_use]
     pub fn chosen_quorum_resource(&self) -> Option<&super::Resource> {
         match (&self.quorum.witness, self.quorum.successor) {
@@ -119,8 +119,8 @@ impl ClusterState {
         }
     }
 
-    /// The votes as the log counts them: whoever is in the set of voters has one, configured or not. While votes move to
-    /// another model that differs from [`votes`](ClusterState::votes).
+    /// The votes as the log counts them: everyone in the voter set has one, configured or not. Differs from
+    /// [`votes`](ClusterState::votes) during a change of model.
     #[must_use]
     pub fn votes_in_force(&self) -> Votes {
         let mut votes = self.votes();
@@ -136,7 +136,7 @@ impl ClusterState {
         self.nodes.values().filter(|n| n.state == NodeState::Up && !n.leaving).map(|n| n.id).collect()
     }
 
-    /// Who a voter is, for people.
+    /// A voter's display name.
     #[must_use]
     pub fn voter_name(&self, voter: VoterId) -> String {
         if let Some(node) = self.nodes.values().find(|n| n.voter == voter) {
@@ -148,8 +148,7 @@ impl ClusterState {
         }
     }
 
-    /// The set of voters changed by the entry at `index`. The same on every node, like every entry. Returns what is to be
-    /// told.
+    /// Applies the voter change at `index`, identically on every node. Returns the notices to publish.
     pub fn voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
         self.applied = self.applied.max(index);
         let before = std::mem::replace(&mut self.quorum.voters, voters.clone());

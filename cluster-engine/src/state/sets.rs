@@ -217,7 +217,7 @@ impl ClusterState {
         sets.into_iter().find(|set| self.listed(set, GROUPS).contains(&id))
     }
 
-    /// The groups in a set or an affinity rule, as far as they are there.
+    /// The existing groups in a set or an affinity rule.
     #[must_use]
     pub fn groups_in(&self, set: &Object) -> Vec<Guid> {
         let ids = self.listed(set, GROUPS).into_iter().filter_map(|id| id.parse().ok());

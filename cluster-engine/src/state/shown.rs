@@ -40,7 +40,7 @@ const UNMONITORED: u32 = 0x100;
 const WAITING_FOR_DEPENDENCIES: u32 = 0x1000;
 
 impl ClusterState {
-    /// A common property that the service works out. `None`: it is in the registry, or has no value.
+    /// A computed common property. `None`: it is stored in the registry, or has no value.
     #[must_use]
     pub fn worked_out(&self, object: &Object, property: &Property) -> Option<Value> {
         let number = |number: u32| {

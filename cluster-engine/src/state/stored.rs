@@ -21,28 +21,28 @@ use super::objects::ClusterState;
 use super::recent::Recent;
 use crate::{Guid, Millis, NodeId, Time};
 
-/// Run-time state that the first states did not have. New fields come last.
+/// Run-time state added after the first format. New fields come last.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Later {
     /// The last start of the whole cluster.
     #[serde(with = "appended")]
     pub cold: ColdStart,
-    /// When groups began to start, for those that wait for them.
+    /// When groups began to start, for their dependents.
     #[serde(with = "appended")]
     pub began: VecMap<Guid, Time>,
     /// Nodes that stop: what still runs there at this time is terminated (ShutdownTimeoutInMinutes).
     #[serde(with = "appended")]
     pub leaving_until: VecMap<NodeId, Time>,
-    /// Nodes that are evicted as soon as nothing of them runs.
+    /// Nodes to evict once nothing runs on them.
     #[serde(with = "appended")]
     pub evicting: VecSet<NodeId>,
     /// When a node was evicted last.
     #[serde(with = "appended")]
     pub evicted_at: Option<Time>,
-    /// What follows from the memory that nodes and resources declare.
+    /// State derived from declared node and resource memory.
     #[serde(with = "appended")]
     pub capacity: Capacity,
-    /// Nodes that have fallen silent and may go on running something, and since when nothing else of them can.
+    /// Silent nodes that may still run some groups, and since when they can run nothing else.
     #[serde(with = "appended")]
     pub isolated: VecMap<NodeId, Time>,
     /// Resources that run although the application inside has failed.
@@ -51,7 +51,7 @@ pub struct Later {
     /// Previous values of timeouts that were recently shortened.
     #[serde(with = "appended")]
     pub former: Former,
-    /// What happened lately.
+    /// Recent notices.
     #[serde(with = "appended")]
     pub recent: Recent,
     /// Nodes that do not hear each other on some network.
@@ -95,7 +95,7 @@ impl Later {
 }
 
 impl ClusterState {
-    /// The state as snapshots have it.
+    /// Serializes it for a snapshot.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         postcard::to_stdvec(self).expect("cluster state is serializable")

@@ -40,10 +40,10 @@ pub struct Update {
 /// How an object changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delta {
-    /// It is new; its first properties are not told apart.
+    /// It is new; its initial properties get no delta.
     Added,
     Deleted,
-    /// The cluster or a resource has another name. [`Delta::Properties`] follows.
+    /// The cluster or a resource was renamed. [`Delta::Properties`] follows.
     Renamed,
     /// Common properties, the name among them.
     Properties,
@@ -65,7 +65,7 @@ pub enum Delta {
     Owners,
     /// The providers of a resource.
     Dependencies,
-    /// Of the cluster: something that the states of networks and interfaces follow from.
+    /// Cluster-wide: something that determines network and interface states.
     Links,
     /// Of the cluster: the quorum resource, its path or size.
     Quorum,

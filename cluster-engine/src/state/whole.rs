@@ -21,7 +21,7 @@ use super::objects::{ClusterState, Group, MoveKind, NodeState, Resource, Resourc
 use super::placement;
 use crate::{Component, Guid, Level, NodeId, Time};
 
-/// What concerns all nodes together.
+/// Cluster-wide state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Whole {
     /// The cluster is being stopped.

@@ -17,13 +17,13 @@ pub struct Imported {
     pub created: usize,
     /// Objects and keys that were changed.
     pub changed: usize,
-    /// How often something was left out.
+    /// The number of items skipped.
     pub left: usize,
-    /// One by one, as many as are kept.
+    /// Per-item results, up to a limit.
     pub rows: Vec<ImportRow>,
 }
 
-/// What became of one object or key.
+/// The result for one object or key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportRow {
     pub fate: Fate,
@@ -33,14 +33,14 @@ pub struct ImportRow {
     pub detail: String,
 }
 
-/// What became of something that the text has.
+/// The result for an item in the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Fate {
-    /// It was not here and is now.
+    /// It was created.
     Created,
     /// It existed and was modified.
     Changed,
-    /// It stays out, or as it was.
+    /// It was skipped.
     LeftOut,
 }
 
