@@ -37,7 +37,7 @@ struct Checker {
 }
 
 impl Document {
-    /// Everything that is wrong with it, in the order of the document. None: it can be applied, as far as the cluster allows.
+    /// All its problems, in document order. If there are none, it can be applied as far as the cluster allows.
     #[must_use]
     pub fn problems(&self) -> Vec<Problem> {
         let mut checker = Checker::default();

@@ -122,7 +122,7 @@ pub struct AffinityRule {
 #[serde(deny_unknown_fields)]
 pub struct Group {
     pub name: String,
-    /// CLUSGROUP_TYPE, when it is none of the ordinary ones: 1 is the group of the cluster itself, 2 that of unused disks.
+    /// CLUSGROUP_TYPE, for special groups only: 1 is the cluster's own group, 2 holds unused disks.
     #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
     pub group_type: Option<u32>,
     /// Nodes in order of preference.
@@ -163,12 +163,12 @@ pub struct Resource {
     /// Keys below its private properties, by their paths.
     #[serde(default, skip_serializing_if = "clusreg::VecMap::is_empty")]
     pub keys: clusreg::VecMap<String, Settings>,
-    /// Keys of the nodes' registries that go with it.
+    /// Node registry keys that move with it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checkpoints: Vec<Checkpoint>,
 }
 
-/// A key of the nodes' registries that goes with a resource.
+/// A node registry key that moves with a resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Checkpoint {
@@ -189,7 +189,7 @@ impl Document {
         self.groups.iter().flat_map(|group| group.resources.iter().map(move |resource| (group, resource)))
     }
 
-    /// Puts everything in the order of its name, so that equal configurations are equal texts.
+    /// Sorts everything by name, so that equal configurations give equal text.
     pub fn sort(&mut self) {
         fn by_name<T>(all: &mut [T], name: impl Fn(&T) -> &str) {
             all.sort_by_cached_key(|one| (cluster_api::names::fold(name(one)), name(one).to_owned()));

@@ -14,7 +14,7 @@ const MOST_NAMES: usize = 12;
 /// How an import treated something that it could not take over unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum Mark {
-    /// The source does not say it, or says it in a way that is not documented.
+    /// The source omits it, or gives it in an undocumented form.
     Guessed,
     /// It cannot run here, and is simulated.
     Simulated,
@@ -39,7 +39,7 @@ pub struct Finding {
 /// The findings of an import, in the order in which they were made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Findings {
-    /// One by one, as many as are kept.
+    /// The findings, up to a limit.
     pub rows: Vec<Finding>,
     /// How many there were beyond these.
     pub more: usize,

@@ -34,7 +34,7 @@ pub struct Plan {
     pub differences: Vec<Difference>,
     /// To be applied atomically: all or none.
     pub commands: Vec<Command>,
-    /// What of the document has no place in this cluster: nodes that are not here. Everything else can be done without it.
+    /// Parts of the document that name nodes this cluster lacks. The rest can be applied without them.
     pub left: Vec<Problem>,
     /// What cannot be done. The plan should not be applied until these are fixed.
     pub problems: Vec<Problem>,
@@ -51,7 +51,7 @@ pub struct Difference {
     pub step: Step,
     /// Which one: `group 'Web'`.
     pub what: String,
-    /// What differs, one thing after the other.
+    /// The individual differences.
     pub details: Vec<String>,
 }
 

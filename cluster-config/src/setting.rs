@@ -15,7 +15,7 @@ const TYPE: &str = "type";
 const VALUE: &str = "value";
 const BYTES: &str = "bytes";
 
-/// Values by name, in the order of their names.
+/// Values, sorted by name.
 pub type Settings = VecMap<String, Setting>;
 
 /// The value of a property, as a document writes it.
@@ -42,7 +42,7 @@ pub enum Setting {
 }
 
 impl Setting {
-    /// The shortest form from which exactly this value comes back.
+    /// The shortest form that round-trips to exactly this value.
     #[must_use]
     pub fn of(value: &Value) -> Setting {
         let simple = match value.kind {

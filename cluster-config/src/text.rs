@@ -32,7 +32,7 @@ impl Format {
         if text.trim_start_matches('\u{FEFF}').trim_start().starts_with('{') { Format::Json } else { Format::Toml }
     }
 
-    /// The format that the name of a file asks for; TOML unless it ends in `.json`.
+    /// The format implied by a file name: TOML unless it ends in `.json`.
     #[must_use]
     pub fn of_name(name: &str) -> Format {
         let ending = name.rsplit_once('.').map_or("", |(_, ending)| ending);
@@ -56,7 +56,7 @@ impl Document {
     /// Reads either format.
     ///
     /// # Errors
-    /// Where the text is wrong, and what would be right there.
+    /// Where the text is invalid, and what was expected.
     pub fn read(text: &str) -> Result<Document, Unreadable> {
         if text.len() > MOST_BYTES {
             return Err(Unreadable(format!("the text has {} bytes; {MOST_BYTES} are the limit", text.len())));

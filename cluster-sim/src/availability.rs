@@ -53,11 +53,11 @@ pub struct Plan {
 /// How one model did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Score {
-    /// Times at which the cluster was tried.
+    /// The number of probes.
     pub tried: u64,
-    /// Times at which a write at some node was acknowledged within a second.
+    /// Probes in which some node acknowledged a write within a second.
     pub writes: u64,
-    /// Groups that were looked at.
+    /// Groups sampled.
     pub groups: u64,
     /// Groups that were online.
     pub online: u64,
@@ -98,7 +98,7 @@ pub struct Row {
     pub score: Score,
 }
 
-/// Tries every model. `progress` hears (runs done, runs in all).
+/// Tries every model. `progress` gets (runs done, total runs).
 ///
 /// # Errors
 /// When a cluster cannot be built, which is a bug; the text says what was broken.
@@ -239,7 +239,7 @@ fn groups_online(world: &World) -> (u64, u64) {
     (groups, online)
 }
 
-/// The table for people.
+/// The table as text.
 #[must_use]
 pub fn table(plan: &Plan, rows: &[Row]) -> String {
     let Plan { nodes, seeds, seconds, node, link, storage, .. } = plan;
@@ -282,8 +282,8 @@ const BAR: f64 = 18.0;
 /// Height of the title.
 const TITLE: f64 = 54.0;
 
-/// The plot: unavailability on a logarithmic axis, from everything down to one in a hundred thousand, so that more nines
-/// are shorter bars. One file that shows by itself, in light and dark surroundings.
+/// Plots unavailability on a logarithmic axis, from always down to one in a hundred thousand, so more nines give
+/// shorter bars. A self-contained file for light and dark themes.
 #[must_use]
 pub fn svg(plan: &Plan, rows: &[Row]) -> String {
     let height = rows.iter().fold(TITLE + 34.0, |y, _| y + ROW);

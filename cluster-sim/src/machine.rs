@@ -15,12 +15,12 @@ use crate::world::START;
 use crate::world::quorum_calls::{Contest, Defender};
 use crate::world::witness::Hosting;
 
-/// Clocks are off in rate by so much at most, parts per million.
+/// The maximum clock drift, in parts per million.
 pub const MAX_DRIFT: i64 = 1_000;
 /// IsAlive notices after so long that a resource does not run although it said so, ms.
 const LIE_LASTS: u64 = 1_500;
 
-/// What a resource does when it is called, beyond working well.
+/// How a resource deviates from normal behaviour when called.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behaviour {
     /// Online fails this many times more.
@@ -37,7 +37,7 @@ pub struct Behaviour {
     pub fail_open: bool,
     /// Online reports success and nothing runs; IsAlive notices later.
     pub lies: bool,
-    /// Reports come so much later, ms, also when their call was aborted meanwhile.
+    /// Extra report delay, ms. Reports arrive even if their call was aborted.
     pub late_ms: u64,
     /// Every final report comes twice.
     pub twice: bool,
@@ -52,7 +52,7 @@ pub struct Behaviour {
 pub struct Instance {
     /// The monitor it is in.
     pub monitor: MonitorKey,
-    /// Something of it runs.
+    /// Some of it runs.
     pub runs: bool,
     /// It has reported Online, and no end of it since.
     pub is_online: bool,
@@ -74,7 +74,7 @@ impl Instance {
         Instance { monitor, runs, is_online, is_lying, call: None, brought_online: 0, pending_timeout }
     }
 
-    /// Nothing of it runs any more.
+    /// Stops it completely.
     pub fn end(&mut self) {
         self.runs = false;
         self.is_online = false;
@@ -101,35 +101,35 @@ pub struct Machine {
     pub disk: VecDeque<(u64, Vec<Write>, Time)>,
     /// The service process; `None` while it is not running.
     pub engine: Option<Engine>,
-    /// Frozen (SIGSTOP): nothing of the service happens, its resources go on until the lease ends.
+    /// Frozen (SIGSTOP): the service does nothing, but its resources run until the lease expires.
     pub frozen: bool,
     /// Which incarnation of the service.
     pub incarnation: u64,
-    /// Resources that were online and ended with their monitor, of which the service has not heard yet.
+    /// Online resources that died with their monitor, not yet reported to the service.
     pub lost_untold: clusreg::VecSet<Guid>,
-    /// Resources that failed by themselves since they were last brought online: the cluster hears of it a moment later.
+    /// Resources that failed spontaneously since they last came online. The cluster finds out shortly afterwards.
     pub failed_untold: clusreg::VecSet<Guid>,
     /// Resources in monitors.
     pub instances: VecMap<Guid, Instance>,
-    /// Until when the monitors let resources run.
+    /// When the monitors' lease expires.
     pub lease: Option<Time>,
-    /// How the machine's clock is off, ms.
+    /// The machine's clock offset, ms.
     pub skew: i64,
     /// How much faster than the world's the machine's clock runs, parts per million, up to [`MAX_DRIFT`] either way.
     pub drift: i64,
-    /// The service was told to stop and has.
+    /// The service stopped on request.
     pub stopped: bool,
     /// The lineage of the store.
     pub lineage: Lineage,
-    /// Writes take up to so much longer, ms.
+    /// Maximum extra write latency, ms.
     pub disk_slow: u64,
-    /// Writes fail, and with the first one the service ends.
+    /// Writes fail; the first failure stops the service.
     pub disk_fails: bool,
-    /// What the engine was told is durable of its promises: (term, commit).
+    /// The (term, commit) reported to the engine as durable.
     pub confirmed: (u64, u64),
-    /// Up to where the commits of its store were told to the invariants.
+    /// The last commit index reported to the invariants.
     pub noted_commit: u64,
-    /// What its log held when the service started: entries up to here may be told once more.
+    /// The end of its log at service start. Entries up to here may be reported again.
     pub retold: u64,
     /// The last term in which it was seen to lead.
     pub noted_lead: u64,
@@ -137,7 +137,7 @@ pub struct Machine {
     pub before_last: Option<Box<Stored>>,
     /// A backup of the store, and whose it was.
     pub backup: Option<Box<(VoterId, Lineage, Stored)>>,
-    /// Times at which a backup took the place of the store.
+    /// How many times a backup was restored.
     pub put_back: u64,
     /// Its store is a backup, and the cluster has not noticed yet.
     pub is_put_back: bool,
@@ -156,13 +156,13 @@ pub struct Machine {
 /// A machine that joins again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rejoining {
-    /// Told apart from earlier ones.
+    /// Identifies this attempt.
     pub attempt: u64,
-    /// The lineage that it was told of.
+    /// The lineage reported to it.
     pub lineage: Lineage,
-    /// Through whom it was told to join.
+    /// The node to join through.
     pub via: NodeId,
-    /// The request that is under way: its ticket, whom it was put to, in which incarnation, and when.
+    /// The pending request: its ticket, target node, incarnation and time.
     pub asked: Option<(u64, NodeId, u64, Time)>,
 }
 
@@ -175,7 +175,7 @@ pub struct Report {
     /// Which call.
     pub generation: u64,
     pub status: Status,
-    /// It comes out although its call was aborted: the library talks when it should not.
+    /// A misbehaving library sends it although its call was aborted.
     pub is_stray: bool,
 }
 
@@ -248,13 +248,13 @@ impl Machine {
         world
     }
 
-    /// Does the service run and is not frozen?
+    /// Is the service running and not frozen?
     #[must_use]
     pub fn is_awake(&self) -> bool {
         self.engine.is_some() && !self.frozen
     }
 
-    /// A call of the engine reaches the monitor: what will be reported, with how much delay in ms.
+    /// Delivers an engine call to the monitor. Returns what it will report, with the delay in ms.
     pub fn call(
         &mut self,
         resource: Guid,
@@ -347,7 +347,7 @@ impl Machine {
         }
     }
 
-    /// A report comes out of the monitor, unless the call it belongs to was aborted. True: the engine hears it.
+    /// Emits a report from the monitor, unless its call was aborted. True if the engine receives it.
     pub fn reports(&mut self, report: &Report) -> bool {
         if report.is_stray {
             return true;
@@ -433,7 +433,7 @@ impl Machine {
         self.noted_lead = 0;
     }
 
-    /// The process of the service is gone, with what it had not written.
+    /// Ends the service process, losing its unwritten data.
     pub fn end_service(&mut self) {
         self.engine = None;
         self.frozen = false;

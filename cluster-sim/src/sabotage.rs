@@ -19,13 +19,13 @@ pub struct Sabotage {
     pub entries_altered: bool,
     /// A machine keeps an altered copy of the snapshot that it is sent.
     pub snapshot_altered: bool,
-    /// Terminate says that it is done and ends nothing.
+    /// Terminate reports success but stops nothing.
     pub terminate_lies: bool,
     /// What Terminate reports is lost.
     pub terminate_report_lost: bool,
     /// A monitor reports Online at once, before the resource is.
     pub online_too_soon: bool,
-    /// A call of Online is carried out by another machine that is no possible owner, if there is one.
+    /// An Online call runs on another machine that is not a possible owner, if there is one.
     pub calls_go_astray: bool,
     /// Replies to clients are lost.
     pub replies_lost: bool,
@@ -35,7 +35,7 @@ pub struct Sabotage {
     pub clocks_race: bool,
     /// A service that sleeps until its next deadline is not woken.
     pub nobody_wakes: bool,
-    /// R1: the new owner opens the former one's store of the witness in place of a copy.
+    /// R1: the new owner opens the previous owner's witness store instead of a copy.
     pub witness_shares_store: bool,
     /// R1: the new owner copies the store of the witness before it raises the epoch.
     pub witness_copies_first: bool,
@@ -43,9 +43,9 @@ pub struct Sabotage {
     pub witness_flushes_unchecked: bool,
     /// R3: no ownership check before a message.
     pub witness_sends_unchecked: bool,
-    /// R5: a check that a leader asks for passes without a look.
+    /// R5: a check requested by a leader always passes.
     pub witness_check_passes: bool,
-    /// R6: goes on after a check that failed.
+    /// R6: continues after a failed check.
     pub witness_goes_on: bool,
 }
 

@@ -27,7 +27,7 @@ pub fn entry(stored: &Stored, index: u64) -> Option<&LogEntry> {
     stored.entries.get(at)
 }
 
-/// A number made from what an entry carries.
+/// A hash of an entry's payload.
 #[must_use]
 pub fn digest(entry: &LogEntry) -> u64 {
     match &entry.body {

@@ -15,7 +15,7 @@ use crate::scenario::script::StepKind;
 use crate::scenario::{self, Failure, Simulated};
 use crate::world::World;
 
-/// A world that has not settled after so long is left as it is.
+/// How long to wait for a world to settle.
 pub const SETTLE_WITHIN: Millis = Millis(120_000);
 /// It has settled when nothing changed for so many times the span after which a silent node is down, and at least for
 /// [`QUIET_MIN`]: an arbitration may still be under way.
@@ -113,7 +113,7 @@ pub enum SweepError {
     NoQuorum(u64),
 }
 
-/// How a world stands.
+/// A world's status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Situation {
     /// Some node holds a lease.
@@ -128,7 +128,7 @@ pub struct Situation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GroupThere {
     pub name: String,
-    /// The node on which something of it really runs.
+    /// The node where any of it actually runs.
     pub node: Option<String>,
     /// Its state as the part in quorum shows it; `Offline` when there is none.
     pub state: String,
@@ -139,7 +139,7 @@ pub struct GroupThere {
 pub struct Case {
     /// What was done, in words.
     pub faults: Vec<String>,
-    /// How it stands afterwards.
+    /// The status afterwards.
     pub after: Situation,
     /// From the fault to the last change, virtual ms; `None`: it had not settled within [`SETTLE_WITHIN`].
     pub took_ms: Option<u64>,
@@ -154,8 +154,7 @@ pub struct Sweep {
     pub cases: Vec<Case>,
 }
 
-/// Sweeps over every single fault, and with `pairs` over every pair of faults that strike at once. `progress` hears
-/// (cases done, cases in all).
+/// Tries every single fault and, with `pairs`, every simultaneous pair. `progress` receives (cases done, total cases).
 ///
 /// # Errors
 /// When the state cannot be swept.
@@ -201,7 +200,7 @@ pub fn sweep(
 /// The state of the cluster that a scenario file describes, at its `begin`.
 ///
 /// # Errors
-/// What of the file cannot be understood, or what of its preparations fails.
+/// When the file cannot be parsed or a preparation fails.
 pub fn state_of_scenario(text: &str) -> Result<ClusterState, Vec<Failure>> {
     let mut script = scenario::read(text)?;
     let end = script.steps.iter().position(|step| step.kind == StepKind::Begin).map_or(script.steps.len(), |at| at + 1);
@@ -281,7 +280,7 @@ fn situation(world: &World) -> Situation {
 }
 
 impl Sweep {
-    /// The table for people.
+    /// The table as text.
     #[must_use]
     pub fn table(&self) -> String {
         let groups: Vec<&str> = self.before.groups.iter().map(|g| g.name.as_str()).collect();

@@ -59,7 +59,7 @@ impl Weather {
 /// Something that the outside can see, in order: for traces, golden logs and checks.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Seen {
-    /// An engine told something.
+    /// An engine's notice.
     Notice { node: NodeId, notice: Arc<Notice> },
     /// A client was answered.
     Reply { node: NodeId, ticket: u64, result: Result<Answer, NotDone> },
@@ -89,9 +89,9 @@ pub struct World {
     pub weather: Weather,
     /// What resources do when called.
     pub behaviours: VecMap<Guid, Behaviour>,
-    /// What a resource does that is not named above.
+    /// The behaviour of resources not listed above.
     pub ordinary: Behaviour,
-    /// Resources that somebody else hosts.
+    /// Externally hosted resources.
     pub hosted: VecSet<Guid>,
     /// What was seen since somebody last took it.
     pub seen: Vec<Seen>,
@@ -103,17 +103,17 @@ pub struct World {
     pub facts: Vec<Fact>,
     /// How many of them were taken before.
     pub facts_taken: usize,
-    /// Raised whenever something starts or ends to run on some machine.
+    /// Incremented whenever something starts or stops on any machine.
     pub runs_changed: u64,
-    /// Times at which quorum was forced on some node.
+    /// How many times quorum was forced on any node.
     pub forced: u64,
     /// Whenever a service starts, the clock of its machine may be years off.
     pub wrong_clocks: bool,
-    /// The cluster is built; sabotage of what building it needs begins now.
+    /// The cluster is built; sabotage that would break setup now applies.
     pub has_begun: bool,
-    /// Nothing goes wrong but that one machine after the other dies.
+    /// The only fault is machines dying one by one.
     pub one_by_one: bool,
-    /// Rules taken out, for tests of the simulator.
+    /// Rules disabled to test the simulator.
     pub sabotage: Sabotage,
     /// What the engines know of each other's states.
     siblings: Siblings,
@@ -201,7 +201,7 @@ impl World {
         World::form_wired(seed, sabotage, 1)
     }
 
-    /// The same, where all machines are connected by so many networks.
+    /// The same, with this many networks connecting all machines.
     #[must_use]
     pub fn form_wired(seed: u64, sabotage: impl Into<Sabotage>, networks: u32) -> World {
         let mut world = World::empty(seed, sabotage.into());
@@ -235,10 +235,10 @@ impl World {
 
     // ---- things people do ----
 
-    /// Adds a machine and joins it through whoever leads. Returns its id, or what refused it.
+    /// Adds a machine and joins it through the leader. Returns its id.
     ///
     /// # Errors
-    /// What the cluster refused it with.
+    /// The cluster's refusal.
     pub fn join(&mut self, name: &str) -> Result<NodeId, NotDone> {
         let command = Command::AddNode { name: name.to_owned(), address: name.to_owned() };
         let Answer::Node { node, voter } = self.ask(command)? else { unreachable!("AddNode answers with a node") };
@@ -284,7 +284,7 @@ impl World {
             && (self.link_cuts.is_empty() || !way.or_else(|| self.network(0)).is_some_and(is_cut))
     }
 
-    /// The id of a network, by its place among those of the cluster.
+    /// The id of the cluster's network at this index.
     #[must_use]
     pub fn network(&self, place: usize) -> Option<Guid> {
         self.newest_state()?.config.networks.get(place).map(|network| network.id)
@@ -305,7 +305,7 @@ impl World {
         self.cuts.is_empty() && pairs.into_iter().all(|(a, b)| self.is_connected(a, b))
     }
 
-    /// Cuts or repairs the storage path of a machine: everything of it that touches a quorum device fails.
+    /// Cuts or repairs a machine's storage path. While cut, all its quorum device accesses fail.
     pub fn cut_storage(&mut self, node: NodeId, cut: bool) {
         if cut {
             self.storage_cuts.insert(node);
@@ -314,7 +314,7 @@ impl World {
         }
     }
 
-    /// Makes a quorum device with other terms than the usual ones, for a resource that is going to be created.
+    /// Adds a quorum device with custom timing, for a resource yet to be created.
     pub fn add_device(&mut self, resource: Guid, kind: Witness, terms: Terms) {
         self.devices.insert(resource, Device::new(kind, terms));
     }
@@ -344,7 +344,7 @@ impl World {
         self.client_asks(id, |ticket| Event::Client { ticket, command })
     }
 
-    /// A client of a node wants to read what is true now. Returns the ticket that the answer will carry.
+    /// A node's client requests an up-to-date read. Returns the ticket that the answer will carry.
     pub fn read(&mut self, id: NodeId) -> u64 {
         self.client_asks(id, |ticket| Event::Read { ticket })
     }
@@ -414,7 +414,7 @@ impl World {
 
     // ---- time ----
 
-    /// Lets the next thing happen. False when nothing will ever happen again.
+    /// Processes the next event. False when none is left.
     pub fn advance(&mut self) -> bool {
         let Some((at, happening)) = self.queue.pop() else { return false };
         self.now = self.now.max(at);

@@ -40,11 +40,11 @@ pub struct Event {
     /// When, in ms since 1970-01-01 UTC.
     #[serde(serialize_with = "number")]
     pub at: Time,
-    /// The node that wrote it down, if its log says which that is.
+    /// The node that logged it, if the log identifies it.
     pub node: Option<String>,
     #[serde(flatten)]
     pub what: What,
-    /// The line that says it, without its time.
+    /// The log line, without its timestamp.
     pub text: String,
 }
 
@@ -53,7 +53,7 @@ pub struct Event {
 pub struct Remark {
     /// When, in ms since 1970-01-01 UTC.
     pub at: Time,
-    /// The node that wrote it down, if its log says which that is.
+    /// The node that logged it, if the log identifies it.
     pub node: Option<String>,
     /// The line, without its time.
     pub text: String,
@@ -66,9 +66,9 @@ pub struct What {
     #[serde(serialize_with = "word")]
     pub kind: Kind,
     pub name: String,
-    /// What it was, when the log says it.
+    /// The previous value, if logged.
     pub from: Option<String>,
-    /// What it is then: a state, or for a group that moves a node.
+    /// The new state or, for a group that moves, the new node.
     pub to: String,
 }
 

@@ -68,7 +68,7 @@ pub struct Imported {
     pub history: Vec<Event>,
     /// What else the logs warn of, in order.
     pub remarks: Vec<Remark>,
-    /// What things were when the logs were written, as far as their tables say it: states, and for groups their owners.
+    /// States and group owners when the logs were written, where their tables give them.
     pub state: Vec<What>,
     /// What was guessed, simulated, renamed and left out.
     pub findings: Findings,
@@ -82,10 +82,10 @@ enum Kind {
     Log,
 }
 
-/// Reads files of one cluster, in any order. `rename`: hosts and the cluster get other names, everywhere.
+/// Reads one cluster's files, in any order. `rename`: replaces host and cluster names throughout.
 ///
 /// # Errors
-/// Which file cannot be read, and what would be right.
+/// The unreadable file, and what was expected.
 pub fn read(sources: &[Source<'_>], rename: bool) -> Result<Imported, Unreadable> {
     let mut texts = Vec::new();
     for source in sources {

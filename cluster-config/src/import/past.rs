@@ -20,7 +20,7 @@ const RESOURCE_FAILED: u32 = 1069;
 const NODE_REMOVED: u32 = 1135;
 const CALL_TIMED_OUT: u32 = 1230;
 
-/// What happened, or `None` when no file tells anything of it. Times are ms since 1970.
+/// The history, or `None` if no file records any. Times are ms since 1970.
 #[must_use]
 pub fn past(imported: &Imported) -> Option<Json> {
     let history = &imported.history[imported.history.len().saturating_sub(MOST_LINES)..];

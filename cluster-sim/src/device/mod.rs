@@ -48,12 +48,12 @@ pub struct Device {
     pub record: Record,
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
-    /// The witness's stores by epoch, complete ones only: a copy that is being made does not count. By lineage too,
-    /// because two that were forced at the same time give the same id to different voters.
+    /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage, because two
+    /// lineages forced at the same time assign the same id to different voters.
     pub stores: VecMap<(Lineage, VoterId), VecMap<u64, Stored>>,
     /// How the reservation is defended and challenged.
     pub terms: Terms,
-    /// Every access takes so long at most, ms; 0 is a good device.
+    /// Maximum access latency, ms; 0 is a healthy device.
     pub slow: u64,
     /// Nobody can use it.
     pub is_broken: bool,
@@ -80,7 +80,7 @@ impl Device {
         }
     }
 
-    /// What the resource type of this name stands for.
+    /// The witness kind of the named resource type.
     #[must_use]
     pub fn kind_of(type_name: &str) -> Option<Witness> {
         if cluster_api::names::same(type_name, DISK_TYPE) {

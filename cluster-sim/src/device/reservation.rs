@@ -7,7 +7,7 @@
 
 use cluster_engine::NodeId;
 
-/// How often a challenger looks within one interval, and how often a defence that failed is tried again.
+/// How often per interval a challenger polls, and a failed defence is retried.
 pub const LOOKS_PER_INTERVAL: u64 = 5;
 
 /// The timing of arbitration for a device, in ms.
@@ -15,7 +15,7 @@ pub const LOOKS_PER_INTERVAL: u64 = 5;
 pub struct Terms {
     /// The owner defends once per interval.
     pub interval: u64,
-    /// A challenger watches a holder for so long at the least.
+    /// The minimum time a challenger watches a holder.
     pub least_wait: u64,
 }
 
@@ -25,7 +25,7 @@ impl Terms {
     /// Of a share in a lab: ArbitrationDelayMs 300.
     pub const SHARE: Terms = Terms { interval: 100, least_wait: 300 };
 
-    /// How long the record has to stand still before the holder counts as dead.
+    /// How long the record must be unchanged before the holder counts as dead.
     #[must_use]
     pub fn wait(self) -> u64 {
         self.interval.saturating_mul(7).div_ceil(3).max(self.least_wait)
@@ -46,7 +46,7 @@ pub struct Record {
 pub struct Holder {
     /// The machine.
     pub node: NodeId,
-    /// Which incarnation of its service the monitor belongs to that won it.
+    /// The service incarnation whose monitor won it.
     pub life: u64,
     /// The serial number with which it won: differs for every ownership.
     pub reign: u64,
@@ -55,7 +55,7 @@ pub struct Holder {
 }
 
 impl Record {
-    /// Makes this incarnation the holder, if nobody wrote since `decided_on`. The ownership's number.
+    /// Makes this incarnation the holder if no write followed `decided_on`. Returns the ownership id.
     pub fn take(&mut self, node: NodeId, life: u64, decided_on: u64) -> Option<u64> {
         if self.serial != decided_on {
             return None;
@@ -85,7 +85,7 @@ impl Record {
         }
     }
 
-    /// Takes the device from whoever has it, for nobody: somebody broke the reservation.
+    /// Breaks the reservation, leaving the device with no holder.
     pub fn clear(&mut self) {
         self.holder = None;
         self.serial += 1;
@@ -97,7 +97,7 @@ impl Record {
 pub enum Step {
     /// Take the device now.
     Take,
-    /// Look again after so many ms.
+    /// Poll after this many ms.
     Wait(u64),
     /// The holder is alive: it defended while it was being watched, or somebody else was faster.
     Refused(NodeId),
@@ -146,7 +146,7 @@ impl Challenge {
     }
 }
 
-/// The holder's own watch over its promise to defend.
+/// The holder's own record of its defences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Defence {
     /// The ownership that it belongs to.

@@ -8,11 +8,11 @@ use cluster_engine::state::ClusterState;
 use super::{Broken, Look};
 use crate::world::{Seen, World};
 
-/// The key below the root of the hive that clients of scenarios write to, and below which those of storms do.
+/// The top-level hive key that scenario clients write to. Storm clients write to its subkeys.
 pub const KEY: &str = "Storm";
 
-/// The key to which a storm's client writes the value of this number, and its name. Not all to one key: to change a key
-/// with thousands of values takes long.
+/// The key and name under which a storm's client writes this numbered value. Values are spread over keys, because
+/// changing one with thousands is slow.
 #[must_use]
 pub fn place(number: u64) -> (String, String) {
     let (outer, inner) = (number / 1_024, number / 32);
@@ -45,7 +45,7 @@ impl Acknowledged {
         self.pending.insert(ticket, name);
     }
 
-    /// A client asked to read what is true now, with this ticket.
+    /// A client requested an up-to-date read, with this ticket.
     pub fn asked_to_read(&mut self, ticket: u64) {
         self.reads.insert(ticket, self.order.len());
     }

@@ -8,7 +8,7 @@ use cluster_engine::{NodeId, Time};
 
 use crate::world::World;
 
-/// What is not at rest, in words; empty: everything has settled.
+/// Describes what has not settled; empty if everything has.
 #[must_use]
 pub fn unsettled(world: &World) -> String {
     let mut what = String::new();

@@ -19,7 +19,7 @@ pub mod threshold_kept;
 use crate::world::facts::Fact;
 use crate::world::{Seen, World};
 
-/// A promise that was broken.
+/// An invariant violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
     pub invariant: &'static str,
@@ -33,7 +33,7 @@ impl Broken {
     }
 }
 
-/// What is looked at: the world, and what is new since the last look.
+/// A check's input: the world, and what is new since the last check.
 #[derive(Clone, Copy)]
 pub struct Look<'a> {
     /// As it is now.
@@ -70,10 +70,10 @@ impl Invariants {
         self.acknowledged.asked(ticket, name);
     }
 
-    /// Looks at the world after a step.
+    /// Checks the world after a step.
     ///
     /// # Errors
-    /// The first promise that is broken.
+    /// The first violated invariant.
     pub fn check(&mut self, world: &World) -> Result<(), Broken> {
         let seen = &world.seen[self.looked.saturating_sub(world.taken).min(world.seen.len())..];
         let facts = &world.facts[self.looked_facts.saturating_sub(world.facts_taken).min(world.facts.len())..];
@@ -103,10 +103,10 @@ impl Invariants {
         self.only_forward.check(look)
     }
 
-    /// Looks at the world when everything has settled.
+    /// Checks the world once everything has settled.
     ///
     /// # Errors
-    /// The first promise that is broken.
+    /// The first violated invariant.
     pub fn check_settled(&mut self, world: &World) -> Result<(), Broken> {
         self.same_state.check_settled(world)?;
         self.one_reply.check_settled(world)?;

@@ -10,7 +10,7 @@ use crate::world::facts::Fact;
 const FEW: usize = 100;
 const EVERY: Millis = Millis(200);
 
-/// Remembers when it last looked: nothing can be wrong before something starts or ends.
+/// Remembers its last check: a violation can arise only when something starts or stops.
 #[derive(Debug, Default)]
 pub struct OneHost {
     looked: u64,

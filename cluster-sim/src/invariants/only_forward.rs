@@ -11,7 +11,7 @@ use cluster_engine::{Guid, Lineage, NodeId, Time};
 use super::{Broken, Look};
 use crate::machine::Machine;
 
-/// Remembers how far everything was.
+/// Remembers high-water marks.
 #[derive(Debug, Default)]
 pub struct OnlyForward {
     nodes: VecMap<NodeId, Life>,

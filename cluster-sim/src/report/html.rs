@@ -20,12 +20,12 @@ const NO_SCRIPT: &str = "The picture needs JavaScript. The table below has all t
 const NOT_BUILT: &str = "There is no picture, because this program was built without Node.js and so without the dashboard. \
     The table below has all that happened. For the picture install Node.js 20 or newer and build again.";
 
-/// The drawing of the dashboard, as its build has made it: `report.js` and `report.css`.
+/// The dashboard's built rendering assets: `report.js` and `report.css`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Drawing {
     /// Finds the stories in the page and draws them.
     pub script: String,
-    /// How that looks.
+    /// The stylesheet.
     pub style: String,
 }
 
@@ -42,7 +42,7 @@ pub fn page(all: &[Played], drawing: Option<&Drawing>) -> String {
     end(html, drawing)
 }
 
-/// A page with what the logs of a real cluster tell. `past`: as `cluster_config::import::past` gives it; `time`: its times, for people.
+/// A page of a real cluster's logged history. `past` is from `cluster_config::import::past`; `time` formats its times.
 #[must_use]
 pub fn log(title: &str, past: &Value, time: impl Fn(u64) -> String, drawing: Option<&Drawing>) -> String {
     let mut html = head(title, drawing);

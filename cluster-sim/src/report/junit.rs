@@ -11,10 +11,10 @@ use quick_xml::events::{BytesDecl, BytesText, Event};
 use super::{Played, StageKind, is_legal};
 use crate::scenario::{Report, Verdict};
 
-/// The whole document. `Err` cannot happen in memory; the writer's type has it.
+/// The whole document. Writing to memory cannot actually return `Err`.
 ///
 /// # Errors
-/// What the XML writer says.
+/// The XML writer's error.
 pub fn xml(all: &[Played]) -> io::Result<String> {
     let count = |wanted| all.iter().filter(|p| p.report.verdict == wanted).count().to_string();
     let (tests, failures, errors) = (all.len().to_string(), count(Verdict::Failed), count(Verdict::Unreadable));

@@ -23,7 +23,7 @@ pub mod timeline;
 
 use crate::scenario::{Report, Verdict};
 
-/// A scenario that was run, with the name under which people know it.
+/// A scenario that was run, with its user-facing name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Played {
     /// The file, as the user named it.
@@ -48,7 +48,7 @@ pub enum StageKind {
 }
 
 impl StageKind {
-    /// As JSON and JUnit have it.
+    /// Its JSON and JUnit name.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -67,7 +67,7 @@ impl StageKind {
     }
 }
 
-/// A verdict as JSON and pages have it.
+/// A verdict's name in JSON and pages.
 #[must_use]
 pub fn verdict_word(verdict: Verdict) -> &'static str {
     match verdict {

@@ -43,7 +43,7 @@ pub fn failures(failures: &[Failure]) -> String {
     })
 }
 
-/// How many went how, in a sentence.
+/// A sentence counting each verdict.
 #[must_use]
 pub fn summary(verdicts: &[Verdict]) -> String {
     let count = |wanted| verdicts.iter().filter(|v| **v == wanted).count();
@@ -74,7 +74,7 @@ pub fn json(played: &Played) -> String {
     format!("{object}\n")
 }
 
-/// Every form of a line, one below the other, for the help and for the guide.
+/// The syntax of every line, one per row, for the help and the guide.
 #[must_use]
 pub fn form_list() -> String {
     forms().fold(String::new(), |text, form| text + form + "\n")

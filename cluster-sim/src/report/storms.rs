@@ -18,7 +18,7 @@ pub fn settings_text(settings: &Settings) -> String {
     })
 }
 
-/// How a storm went: a line, and of a broken promise which one, what was seen, and the line that replays it.
+/// A storm's result line and, for a violation, the invariant, what was seen and the replay command.
 #[must_use]
 pub fn outcome_text(outcome: &Outcome) -> String {
     let Outcome { settings, broken, acknowledged, steps, digest, settled_after } = outcome;
@@ -57,8 +57,8 @@ pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
     format!("{object}\n")
 }
 
-/// Virtual time that a storm lasted at least, in ms of all its nodes together: its safety and its liveness phase.
-/// Building the cluster is not counted, and a storm that was aborted not at all.
+/// A lower bound on a storm's virtual duration in ms, summed over its nodes: the safety and liveness phases. Cluster
+/// setup and aborted storms are not counted.
 #[must_use]
 pub fn node_ms(outcome: &Outcome) -> u64 {
     match outcome.broken {

@@ -15,7 +15,7 @@ use crate::scenario::{Report, golden, parse};
 /// A scenario over time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Timeline {
-    /// What the scenario says of itself.
+    /// The scenario's description.
     pub story: Vec<String>,
     /// The nodes in order.
     pub nodes: Vec<Lane>,
@@ -30,7 +30,7 @@ pub struct Timeline {
     pub groups: Vec<Lane>,
     /// The log.
     pub entries: Vec<Entry>,
-    /// The line of the script, from 1, on which an entry stands that is an act.
+    /// The script line, from 1, of each entry that is an act.
     pub act_lines: VecMap<usize, usize>,
     /// The last thing that was reported, ms since the story began.
     pub end_ms: u64,
@@ -47,7 +47,7 @@ pub struct Lane {
     pub spans: Vec<Span>,
 }
 
-/// A time during which something stayed as it was.
+/// An interval with no state change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
     /// Since when, ms since the story began.
@@ -61,11 +61,11 @@ pub struct Span {
 pub struct Look {
     /// For the colour.
     pub shade: Shade,
-    /// The word for it; empty when the detail says it all.
+    /// Its label; empty when the detail is enough.
     pub word: &'static str,
     /// A group: its owner. The witness: its host.
     pub owner: Option<String>,
-    /// More than the word says: who votes, which sides there are.
+    /// Further detail, such as the voters or the sides.
     pub detail: String,
 }
 
@@ -80,9 +80,9 @@ impl Look {
 /// Kinds of states that have one colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shade {
-    /// As it should be.
+    /// Healthy.
     Well,
-    /// Partly, or for a while, not as it could be.
+    /// Partly or temporarily degraded.
     Partly,
     /// Under way.
     Busy,
@@ -100,7 +100,7 @@ pub enum Shade {
     Plain,
 }
 
-/// The timeline of a scenario file and of what playing it gave. A story that did not begin has none.
+/// The timeline of a scenario file and its report. A story that never began has none.
 #[must_use]
 pub fn read(text: &str, report: &Report) -> Option<Timeline> {
     let script = parse(golden::split(text).0).ok()?;
@@ -129,8 +129,8 @@ pub fn read(text: &str, report: &Report) -> Option<Timeline> {
     Some(timeline)
 }
 
-/// How things stood at `begin`, before anything was done: lanes of one span each. What is done at that very moment has
-/// covered it in the timeline.
+/// The state at `begin`, before any act, as lanes of one span each. In the full timeline, acts at that same instant
+/// hide it.
 #[must_use]
 pub fn at_begin(text: &str, opening: &Opening) -> Option<Timeline> {
     let script = parse(golden::split(text).0).ok()?;

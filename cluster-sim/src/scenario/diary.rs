@@ -20,7 +20,7 @@ pub struct Diary {
 }
 
 impl Diary {
-    /// From now on it counts.
+    /// Starts recording.
     pub fn begin(&mut self, now: Time) {
         self.began = Some(now);
         self.entries.clear();
@@ -39,7 +39,7 @@ impl Diary {
         self.last
     }
 
-    /// How often an event was reported since the beginning; of one node, by it or about it.
+    /// How often an event was reported since the start, optionally by or about one node.
     #[must_use]
     pub fn count(&self, event: u32, at: Option<&str>) -> usize {
         self.notices().filter(|told| told.event == Some(event) && at.is_none_or(|node| told.is_at(node))).count()
@@ -64,12 +64,12 @@ impl Diary {
         &self.entries
     }
 
-    /// Something is done.
+    /// Records an act.
     pub fn act(&mut self, now: Time, text: &str) {
         self.keep(now, Said::Act(text.to_owned()), Vec::new());
     }
 
-    /// What was asked for was refused, or nobody knows.
+    /// Records a refusal or an unknown outcome.
     pub fn refused(&mut self, now: Time, told: &NotDone) {
         let text = match told {
             NotDone::Refused(refusal) => format!("refused with {}: {}", refusal.code, refusal.message),
@@ -78,20 +78,19 @@ impl Diary {
         self.keep(now, Said::Answer { is_refusal: true, text }, Vec::new());
     }
 
-    /// An answer that is no refusal.
+    /// Records any other answer.
     pub fn answered(&mut self, now: Time, text: &str) {
         self.keep(now, Said::Answer { is_refusal: false, text: text.to_owned() }, Vec::new());
     }
 
-    /// A node tells something.
+    /// Records a notice.
     pub fn notice(&mut self, now: Time, node: &str, notice: &Notice) {
         if notice.level >= Level::Information {
             self.told(now, notice.place, Told::of(notice, node), notice.why.clone());
         }
     }
 
-    /// Something was reported, perhaps a while ago: entries are kept in the order of time, and what was reported before
-    /// the story began is none.
+    /// Records a possibly delayed report. Entries stay in time order; reports from before the story began are dropped.
     pub fn told(&mut self, at: Time, place: Option<LogPlace>, told: Told, why: Vec<String>) {
         if place.is_some_and(|place| !self.told.insert(place)) || self.began.is_some_and(|began| at < began) {
             return;

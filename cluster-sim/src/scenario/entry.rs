@@ -30,7 +30,7 @@ pub enum Said {
         is_refusal: bool,
         text: String,
     },
-    /// A node or the cluster told something.
+    /// A notice from a node or the cluster.
     Notice(Told),
 }
 
@@ -41,11 +41,11 @@ pub struct Told {
     pub component: String,
     /// The id of the event, if it is one.
     pub event: Option<u32>,
-    /// The node that tells it; `None` for what all nodes tell alike.
+    /// The reporting node; `None` for a replicated notice.
     pub teller: Option<String>,
     /// The node that it is about.
     pub about: Option<String>,
-    /// The step of an arbitration that it is.
+    /// Its arbitration step, if any.
     pub step: Option<ArbitrationStep>,
     pub text: String,
 }
@@ -68,19 +68,19 @@ impl Told {
         }
     }
 
-    /// Is it told by this node or about it?
+    /// Is it from or about this node?
     #[must_use]
     pub fn is_at(&self, node: &str) -> bool {
         self.teller.as_deref().or(self.about.as_deref()) == Some(node)
     }
 
-    /// The node at which it happened, as far as it is one.
+    /// The node where it happened, if there is one.
     #[must_use]
     pub fn place(&self) -> Option<&str> {
         self.teller.as_deref().or(self.about.as_deref())
     }
 
-    /// The sentence, behind the name of who says it of itself.
+    /// The sentence, prefixed by the reporting node, if any.
     #[must_use]
     pub fn sentence(&self) -> String {
         match &self.teller {

@@ -51,12 +51,12 @@ use script::Script;
 /// A scenario file is not longer than this, in bytes.
 pub const SCENARIO_BYTES: usize = 64 << 20;
 
-/// Something in a scenario that is not as it should be.
+/// A problem in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The line of the scenario, from 1. Of the expected log: the line of the mark above it.
+    /// The scenario line, from 1. For the expected log, the line of its marker.
     pub line: usize,
-    /// Where in the line, from 1, when something there could not be understood.
+    /// The column of a parse error, from 1.
     pub column: Option<usize>,
     /// What is wrong, and what is true or was expected instead.
     pub text: String,
@@ -84,23 +84,23 @@ impl Failure {
 pub enum Verdict {
     /// Everything went as it says.
     Passed,
-    /// Something went otherwise.
+    /// An expectation failed.
     Failed,
-    /// The file cannot be understood; nothing was played.
+    /// The file cannot be parsed; nothing was played.
     Unreadable,
 }
 
-/// What [`run`] answers.
+/// What [`run`] returns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     pub verdict: Verdict,
     /// How things stood when the story began; `None`: it did not.
     pub opening: Option<Opening>,
-    /// What was done and told since then.
+    /// The acts and notices since then.
     pub entries: Vec<Entry>,
     /// The same, line by line; [`golden::rewritten`] puts it into the file.
     pub log: Vec<String>,
-    /// What is not as it should be; empty when it passed.
+    /// The failures; empty if it passed.
     pub failures: Vec<Failure>,
     /// How the log differs from the expected one, `-` expected, `+` present; `None`: it does not, there is none, or it was
     /// not compared.
@@ -115,7 +115,7 @@ impl Report {
         Report { verdict: Verdict::Unreadable, opening: None, entries, log, failures, difference: None }
     }
 
-    /// Of a story that was played on a stage. What its log is compared with is another question.
+    /// The report of a story played on a stage. Its log is compared separately.
     #[must_use]
     pub fn of(failures: Vec<Failure>, stage: &dyn Stage) -> Report {
         let entries = stage.entries().to_vec();
@@ -128,7 +128,7 @@ impl Report {
 /// Reads the script of a scenario file.
 ///
 /// # Errors
-/// Why it cannot be understood.
+/// The parse errors.
 pub fn read(text: &str) -> Result<Script, Vec<Failure>> {
     if text.len() > SCENARIO_BYTES {
         return Err(vec![Failure::at(1, format!("a scenario file has at most {SCENARIO_BYTES} bytes"))]);

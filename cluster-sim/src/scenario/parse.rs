@@ -14,13 +14,13 @@ use super::Failure;
 use super::script::{Act, Script, ServiceFault, Step, StepKind};
 use super::words::{Fault, Known, Words, without_comment};
 
-/// A script has at most so many lines.
+/// The most lines in a script.
 pub const SCRIPT_LINES: usize = 20_000;
-/// A scenario has at most so many nodes.
+/// The most nodes in a scenario.
 pub const SCRIPT_NODES: u32 = 64;
 /// A scenario has at most so many networks.
 const SCRIPT_NETWORKS: u32 = 4;
-/// How long `until` waits when it does not say.
+/// The default timeout of `until`.
 pub const WITHIN: Millis = Millis(60_000);
 /// Groups that every cluster has.
 const CORE_GROUPS: [&str; 2] = ["Cluster Group", "Available Storage"];
@@ -149,7 +149,7 @@ const VERBS: &[Verb] = &[
     ),
 ];
 
-/// How every line can be written, for the help of a command line: upper-case words stand for names and values.
+/// The syntax of every line, for command-line help. Upper-case words are placeholders for names and values.
 pub fn forms() -> impl Iterator<Item = &'static str> {
     VERBS.iter().map(|verb| verb.form).chain(acts::MANNERS.iter().map(|manner| manner.1))
 }
@@ -189,7 +189,7 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
     if failures.is_empty() { Ok(script) } else { Err(failures) }
 }
 
-/// What there is in a cluster, for lines about it.
+/// The object names that lines can refer to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Names {
     pub nodes: Vec<String>,
@@ -204,7 +204,7 @@ pub struct Names {
 /// Reads one more line of a story that has begun, in a cluster with these names.
 ///
 /// # Errors
-/// Why it cannot be understood.
+/// The parse error.
 pub fn parse_line(line: &str, names: Names) -> Result<StepKind, Failure> {
     let Names { nodes, groups, resources, devices, networks } = names;
     let mut known = Known { nodes, groups, resources, devices, networks };

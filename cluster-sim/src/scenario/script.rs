@@ -18,7 +18,7 @@ pub struct Script {
 /// One line of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// Where it stands, from 1.
+    /// Its line number, from 1.
     pub line: usize,
     /// As it was written, without comment.
     pub text: String,
@@ -50,17 +50,17 @@ pub enum StepKind {
     ExpectNot(Condition),
 }
 
-/// Something of which the cluster is built.
+/// A cluster setup step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Preparation {
     /// The cluster: `n1`, `n2` and so on.
     Nodes {
         count: u32,
-        /// What chance is drawn from.
+        /// The random seed.
         seed: u64,
         /// The time of day, in minutes since midnight, at which the cluster is formed.
         clock: Option<u32>,
-        /// Networks by which all of them are connected.
+        /// The number of networks connecting them all.
         networks: u32,
     },
     /// A group, offline.
@@ -88,16 +88,16 @@ pub enum Preparation {
     Device {
         name: String,
         kind: Witness,
-        /// Of a disk: how often its owner defends it. Of a share: how long one who does not own it waits.
-        /// `None`: [`DISK_INTERVAL`], [`SHARE_DELAY`].
+        /// For a disk, the owner's defence interval. For a share, how long a non-owner waits. `None`:
+        /// [`DISK_INTERVAL`], [`SHARE_DELAY`].
         span: Option<Millis>,
     },
 }
 
-/// How often the owner of a disk defends its reservation, when the scenario does not say. A challenger waits for more than
-/// twice that long (reference 07.4).
+/// The default interval at which a disk's owner defends its reservation. A challenger waits more than twice as long
+/// (reference 07.4).
 pub const DISK_INTERVAL: Millis = Millis(150);
-/// How long one who does not own the file share waits before it tries to lock it, when the scenario does not say.
+/// How long a non-owner waits by default before trying to lock the file share.
 pub const SHARE_DELAY: Millis = Millis(350);
 
 /// When the next thing happens.
@@ -118,7 +118,7 @@ pub enum Act {
     Order(Order),
     /// Done to it.
     Fault(Fault),
-    /// A client writes to the cluster registry at this node. What it hears is a [`Condition::Write`].
+    /// A client writes to the cluster registry at this node. [`Condition::Write`] tests the result.
     Write(String),
 }
 
@@ -209,7 +209,7 @@ pub enum Request {
 pub enum QuorumChoice {
     /// No witness.
     NodeMajority,
-    /// Nodes and this device; what it is decides between disk and file share.
+    /// Nodes and this device, whose kind selects disk or file share.
     NodeAnd(String),
     /// This disk alone.
     DiskOnly(String),
@@ -252,18 +252,18 @@ pub enum Fault {
     },
     /// All links are repaired.
     MendAll,
-    /// Links between nodes of different sides are cut, all others are whole.
+    /// Links between different sides are cut; all others are intact.
     Partition {
         /// Every node is on one side.
         sides: Vec<Vec<String>>,
     },
-    /// The way to the quorum devices is cut, or repaired.
+    /// The path to the quorum devices is cut or repaired.
     Storage {
         nodes: Vec<String>,
         /// Cut or repaired.
         cut: bool,
     },
-    /// All links and all ways to the quorum devices are repaired. Nothing is started.
+    /// All links and storage paths are repaired. Nothing is started.
     Heal,
     /// A running resource fails by itself.
     Fail(String),
@@ -275,12 +275,12 @@ pub enum Fault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceFault {
     Kill,
-    /// It stops running without ending.
+    /// It is suspended.
     Freeze,
-    /// It goes on after that.
+    /// It resumes.
     Thaw,
     Start,
-    /// It is told to stop in an orderly way.
+    /// It is asked to stop gracefully.
     Stop,
     /// It starts with force quorum (`/FQ`).
     Force,
@@ -291,7 +291,7 @@ pub enum ServiceFault {
 /// How a resource behaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Manner {
-    /// A call fails so many times, then works.
+    /// A call fails this often, then works.
     Fails(Call, u32),
     /// A call never reports.
     Hangs(Call),
@@ -309,14 +309,14 @@ pub enum Call {
     Offline,
 }
 
-/// What a client hears of its write.
+/// The result of a client's write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Heard {
     /// It is done.
     Acknowledged,
     /// It was refused, with this code if one is named.
     Refused(Option<u32>),
-    /// Nothing, in good time: whether it is done nobody knows.
+    /// No response in time: the outcome is unknown.
     Nothing,
 }
 
@@ -332,7 +332,7 @@ impl std::fmt::Display for Heard {
 }
 
 impl Heard {
-    /// Is what was heard what is looked for? A refusal without a code stands for any.
+    /// Whether this is the expected result. A refusal without a code matches any.
     #[must_use]
     pub fn is(self, wanted: Heard) -> bool {
         self == wanted || matches!((self, wanted), (Heard::Refused(_), Heard::Refused(None)))
@@ -371,7 +371,7 @@ pub enum Condition {
         id: u32,
         /// By this node or about it.
         at: Option<String>,
-        /// Exactly so often; `None`: at least once.
+        /// The exact count; `None`: at least once.
         times: Option<usize>,
     },
     /// A step of an arbitration was reported since the story began.
@@ -391,7 +391,7 @@ pub enum Condition {
     Witness { on: Option<String> },
     /// A node is in contact with a majority of the votes, or is not.
     Quorum { node: String, kept: bool },
-    /// What the client heard that wrote last.
+    /// The result of the last client write.
     Write(Heard),
     /// A resource runs in the monitors of a node, or nothing does, whatever the cluster believes.
     Runs {

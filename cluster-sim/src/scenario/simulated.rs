@@ -50,12 +50,12 @@ pub struct Simulated {
     told: Option<Vec<HeardNotice>>,
 }
 
-/// What was heard of a node.
+/// A notice from a node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HeardNotice {
     /// When, by the clock of the world.
     pub at: Time,
-    /// Which node tells it.
+    /// The reporting node.
     pub node: String,
     pub notice: Arc<Notice>,
 }
@@ -160,7 +160,7 @@ impl Stage for Simulated {
 }
 
 impl Simulated {
-    /// With rules of the engine taken out, for tests: the promises must notice.
+    /// With engine rules disabled, to test that the invariants detect it.
     #[doc(hidden)]
     #[must_use]
     pub fn sabotaged(sabotage: EngineSabotage) -> Simulated {
@@ -173,7 +173,7 @@ impl Simulated {
         Simulated { world: Some(World::of_state(seed, state)), ..Simulated::default() }
     }
 
-    /// Keeps what nodes tell from now on.
+    /// Starts collecting nodes' notices.
     pub fn listen(&mut self) {
         self.told = Some(Vec::new());
     }
@@ -194,20 +194,20 @@ impl Simulated {
         self.world.as_mut()
     }
 
-    /// Asks the cluster for anything that can be asked, and waits for the answer.
+    /// Submits any command to the cluster and waits for the answer.
     ///
     /// # Errors
-    /// Inside, what it was refused with; outside, the promise that was broken.
+    /// The inner error is the refusal; the outer is a violated invariant.
     pub fn request(&mut self, command: Command) -> Result<Result<Answer, NotDone>, String> {
         self.submit(command, None)
     }
 
-    /// Something was done that no line of a scenario does, for the log.
+    /// Logs an act that has no scenario line.
     pub fn act(&mut self, at: Time, text: &str) {
         self.diary.act(at, text);
     }
 
-    /// Something was reported that no node tells, for the log.
+    /// Logs a notice that does not come from a node.
     pub fn tell(&mut self, at: Time, told: Told) {
         self.diary.told(at, None, told, Vec::new());
     }
@@ -218,7 +218,7 @@ impl Simulated {
         self.diary.began()
     }
 
-    /// What the cluster knows itself to be, for those who go on from there.
+    /// The cluster's state, for callers that continue from it.
     #[must_use]
     pub fn cluster_state(&self) -> Option<ClusterState> {
         self.world.as_ref()?.newest_state().cloned()

@@ -9,8 +9,8 @@ use super::script::{Act, Condition, Fault, Moment, Order, Preparation, Script, S
 
 /// Where a script can be played: the simulated world, or a laboratory of real processes.
 ///
-/// The methods are called in the order of the script: preparations and acts, `begin` once, then the story. An error of
-/// any of them is a sentence for people; it ends the story, because what follows would make no sense.
+/// Methods are called in script order: preparations and acts, `begin` once, then the story. Any error is a
+/// human-readable sentence and ends the story, because later steps would be meaningless.
 pub trait Stage {
     /// Builds a part of the cluster and waits until it is there.
     ///
@@ -18,25 +18,25 @@ pub trait Stage {
     /// When it cannot be built.
     fn prepare(&mut self, what: &Preparation) -> Result<(), String>;
 
-    /// The story begins: waits until everything is at rest, then starts clock and log.
+    /// Begins the story: waits for the cluster to settle, then starts the clock and log.
     ///
     /// # Errors
-    /// When it does not come to rest.
+    /// When it does not settle.
     fn begin(&mut self) -> Result<(), String>;
 
     /// Lets time pass.
     ///
     /// # Errors
-    /// When that moment is over already, or a promise was broken on the way.
+    /// When that moment has passed, or an invariant was violated.
     fn pass(&mut self, to: Moment) -> Result<(), String>;
 
     /// Asks the cluster for something and waits for the answer. `text`: as it was written, for the log.
     ///
     /// # Errors
-    /// Inside, that it was refused or that nobody knows; outside, when a promise was broken.
+    /// Inner: a refusal or an unknown outcome. Outer: a violated invariant.
     fn ask(&mut self, order: &Order, text: &str) -> Result<Result<(), NotDone>, String>;
 
-    /// Does something to the cluster. `text`: as it was written, for the log.
+    /// Injects a fault. `text` is the script line, for the log.
     ///
     /// # Errors
     /// When it cannot be done, e.g. to fail what does not run.
@@ -46,7 +46,7 @@ pub trait Stage {
     /// written, for the log.
     ///
     /// # Errors
-    /// When a promise was broken.
+    /// On an invariant violation.
     fn write(&mut self, node: &str, text: &str) -> Result<(), String>;
 
     /// Waits until a condition holds.
@@ -61,7 +61,7 @@ pub trait Stage {
     /// What is true instead.
     fn look(&mut self, condition: &Condition) -> Result<(), String>;
 
-    /// Does a condition not hold now? A stage on which news take a while waits for it.
+    /// Checks that a condition is false. A stage that lags waits for that.
     ///
     /// # Errors
     /// When it holds.
@@ -72,10 +72,10 @@ pub trait Stage {
         }
     }
 
-    /// The last line is over: holds against the stage what must be true at the end of any story.
+    /// After the last line, checks the invariants that must hold at the end of any story.
     ///
     /// # Errors
-    /// The promise that was broken.
+    /// The violated invariant.
     fn end(&mut self) -> Result<(), String> {
         Ok(())
     }
@@ -83,11 +83,11 @@ pub trait Stage {
     /// How things stood at `begin`; `None` before.
     fn opening(&self) -> Option<&Opening>;
 
-    /// What was done and told since `begin`.
+    /// The acts and notices since `begin`.
     fn entries(&self) -> &[Entry];
 }
 
-/// Plays a script. Returns what went otherwise than it says; empty when all is well.
+/// Plays a script. Returns its failures; empty if it passed.
 pub fn play(script: &Script, stage: &mut dyn Stage) -> Vec<Failure> {
     let mut failures = Vec::new();
     for step in &script.steps {

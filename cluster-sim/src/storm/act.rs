@@ -9,7 +9,7 @@ use cluster_engine::{Guid, Millis, NodeId};
 use crate::machine::Behaviour;
 use crate::world::{Seen, World};
 
-/// An act, so long after the safety phase began.
+/// An act and its offset into the safety phase.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Timed {
     /// When, ms after the beginning of the safety phase.
@@ -29,9 +29,9 @@ pub enum Act {
     Freeze(NodeId),
     Thaw(NodeId),
     Stop(NodeId),
-    /// The store of a node is copied to a safe place.
+    /// A node's store is backed up.
     Backup(NodeId),
-    /// The service ends, its last backup takes the place of the store, and the service starts.
+    /// The service stops, its last backup is restored, and it restarts.
     PutBack(NodeId),
     /// One way: only what the first says to the second.
     Cut {
@@ -43,7 +43,7 @@ pub enum Act {
         a: NodeId,
         b: NodeId,
     },
-    /// The link of one network, by its place among them.
+    /// A link on one network, given by its index.
     CutLink {
         a: NodeId,
         b: NodeId,
@@ -64,14 +64,14 @@ pub enum Act {
     WipeDevice(Guid),
     /// A client of a node asks for something.
     Client(NodeId, Command),
-    /// Clients of a node write so many values.
+    /// A number of client writes at a node.
     Write(NodeId, u64),
-    /// Clients of a node ask so many times for what is true now.
+    /// A number of up-to-date client reads at a node.
     Read(NodeId, u64),
 }
 
 impl Act {
-    /// Does it to the world. What clients ask for is the storm's business.
+    /// Applies it to the world. The storm itself handles client requests.
     pub fn strike(&self, world: &mut World) {
         match self {
             Act::Kill(node) => world.kill(*node),

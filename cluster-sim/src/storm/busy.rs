@@ -15,8 +15,8 @@ pub const WRITES_PER_S: u64 = 200;
 /// Clients come in so many bursts per second.
 const BURSTS_PER_S: u64 = 50;
 
-/// Runs it for so many virtual seconds. The speed is `nodes x seconds` over the CPU time that this takes; building the
-/// cluster is included in that time and not in the seconds.
+/// Runs it for the given virtual seconds. Speed is `nodes x seconds` over the CPU time taken; cluster setup counts
+/// towards the CPU time but not the seconds.
 #[must_use]
 pub fn busy(seed: u64, seconds: u64) -> Outcome {
     let weather = Weather { delay_max: 2, disk_max: 3, ..Weather::CALM };

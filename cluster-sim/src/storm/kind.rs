@@ -31,21 +31,21 @@ pub enum Kind {
     Lying,
     /// Clients that read much more than they write.
     Reading,
-    /// Nodes that are lost until nothing but force helps.
+    /// Nodes are lost until quorum must be forced.
     Forcing,
     /// Services that die and come back with a clock that is years off.
     Clocks,
-    /// The whole cluster is told to stop again and again, while nodes start and die.
+    /// The whole cluster is stopped repeatedly, while nodes start and die.
     Stopping,
     /// One node after the other dies and comes back, most often the leader; all else is well, and all nodes tick in step.
     Losing,
-    /// Nodes that come back with a store of some time ago.
+    /// Nodes that return with a rolled-back store.
     Backups,
-    /// Two networks, one of which loses links while nodes die one after the other: whoever lives must not notice.
+    /// Two networks, one of which loses links while nodes die one by one. Survivors must be unaffected.
     Links,
 }
 
-/// A word that is no kind.
+/// An unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links"

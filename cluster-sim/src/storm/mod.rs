@@ -42,7 +42,7 @@ pub struct Outcome {
     pub acknowledged: usize,
     /// Steps of engines.
     pub steps: u64,
-    /// A number made from everything that was seen: the same for the same seed, on every machine.
+    /// A hash of everything observed: the same for a given seed on every machine.
     pub digest: u64,
     /// How long the liveness phase took, ms of virtual time.
     pub settled_after: u64,
@@ -68,7 +68,7 @@ pub struct Run {
     pub acts: Vec<Timed>,
     /// Everything that was seen, if that was asked for.
     pub trace: Option<String>,
-    /// When the promise was broken, ms after the safety phase began; 0 when none was, or before it.
+    /// When the invariant was violated, ms into the safety phase; 0 if never, or before that phase.
     pub broken_at: u64,
 }
 

@@ -14,7 +14,7 @@ pub const LENGTH: u64 = 60_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     pub seed: u64,
-    /// What it tries hard.
+    /// What it stresses.
     pub kind: Kind,
     /// Number of nodes.
     pub nodes: u64,
@@ -26,15 +26,15 @@ pub struct Settings {
     pub length: u64,
     /// Links and disks.
     pub weather: Weather,
-    /// Between two faults or requests on average, ms.
+    /// Mean time between faults or requests, ms.
     pub pace: u64,
     /// How votes are counted.
     pub model: Model,
     /// Votes follow the membership.
     pub dynamic_quorum: bool,
-    /// Every access to the quorum device takes up to so long, ms.
+    /// Maximum latency of the quorum device, ms.
     pub slow_witness: u64,
-    /// Of 1000 requests so many read.
+    /// Reads per 1000 requests.
     pub reads: u64,
     /// Services that are killed or stopped.
     pub kills: bool,
@@ -44,9 +44,9 @@ pub struct Settings {
     pub cuts: bool,
     /// Resources that fail, hang, refuse.
     pub failures: bool,
-    /// Resources that report what is not so, late, or twice; monitors that crash.
+    /// Resources that report falsely, late or twice; monitors that crash.
     pub lies: bool,
-    /// Clocks that are off, also in rate.
+    /// Clock skew and drift.
     pub skew: bool,
     /// Storage paths that are cut, reservations that are lost, a quorum device that is slow or full.
     pub storage: bool,
@@ -58,8 +58,8 @@ pub struct Settings {
     pub switches: bool,
     /// Quorum is forced when there is none.
     pub forces: bool,
-    /// Nothing happens but that one node after the other dies and comes back. All of them start in the same millisecond, or
-    /// whole ticks later, so that they tick in step.
+    /// The only fault is nodes dying and returning one by one. All start in the same millisecond, or whole ticks apart,
+    /// so they tick in step.
     pub one_by_one: bool,
     /// Stores of nodes are backed up, and rolled back to an earlier state.
     pub backups: bool,

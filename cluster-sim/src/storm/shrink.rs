@@ -8,10 +8,10 @@ use super::{Outcome, Run, Settings, Timed, play};
 use crate::sabotage::Sabotage;
 use crate::world::Weather;
 
-/// Runs after which the search ends with what it has.
+/// The most runs that the search makes.
 pub const MOST_RUNS: u32 = 400;
 
-/// A storm from which nothing more can be left out, or no more was tried.
+/// A storm that is minimal, or as small as the search got it.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
     pub settings: Settings,
@@ -35,8 +35,8 @@ struct Search<'a> {
     progress: &'a mut dyn FnMut(u32, usize),
 }
 
-/// Shrinks the storm with these settings. `None`: it breaks no promise. `progress` hears after each run how many there
-/// were and how many acts are left.
+/// Shrinks the storm with these settings. `None`: it violates no invariant. After each run, `progress` receives the run
+/// count and the acts remaining.
 pub fn shrink(
     settings: Settings,
     sabotage: Sabotage,

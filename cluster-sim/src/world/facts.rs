@@ -22,7 +22,7 @@ pub enum Fact {
         /// The ticket that the reply will carry.
         ticket: u64,
     },
-    /// A resource was called Online or Offline.
+    /// An Online or Offline call was made.
     Called(Called),
     /// An entry is committed as far as a store knows.
     Committed {
@@ -33,7 +33,7 @@ pub enum Fact {
         index: u64,
         /// Term of the entry.
         term: u64,
-        /// Made from what it carries; `None` for a store that keeps only places.
+        /// A hash of its payload; `None` for a store that keeps only positions.
         digest: Option<u64>,
     },
     /// A node leads.

@@ -11,8 +11,8 @@ use crate::machine::Report;
 
 /// Hosts resources.
 pub trait Host {
-    /// Something has happened. Carries out [`World::take_hosted_calls`], reports with [`World::hosted_reports`], and says when it
-    /// wants to be asked again at the latest.
+    /// Called after an event. Carries out [`World::take_hosted_calls`], reports with [`World::hosted_reports`], and
+    /// returns the deadline for its next call.
     fn attend(&mut self, world: &mut World) -> Option<Time>;
 }
 
@@ -29,7 +29,7 @@ pub struct HostedCall {
 }
 
 impl World {
-    /// From now on somebody else hosts [`World::hosted`].
+    /// Sets the external host of [`World::hosted`].
     pub fn set_host(&mut self, host: Box<dyn Host>) {
         self.host = Some(host);
     }
@@ -39,14 +39,14 @@ impl World {
         std::mem::take(&mut self.hosted_calls)
     }
 
-    /// What became of a call to a hosted resource, or of the resource by itself.
+    /// Reports a hosted resource's call result or spontaneous state change.
     pub fn hosted_reports(&mut self, node: NodeId, resource: Guid, generation: u64, status: Status) {
         let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
         let report = Report { at: self.now, resource, generation, status, is_stray: false };
         self.later(self.now, Happening::Reported { node, incarnation, report });
     }
 
-    /// A call to a hosted resource is past its DeadlockTimeout, or its quorum device is lost: the service of the node hears it.
+    /// Notifies the node's service that a hosted resource exceeded DeadlockTimeout or lost its quorum device.
     pub fn hosted_event(&mut self, node: NodeId, event: Event) {
         let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
         self.later(self.now, Happening::Heard { node, incarnation, event: Box::new(event) });

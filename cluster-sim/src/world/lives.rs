@@ -37,7 +37,7 @@ impl World {
         self.machines.values().map(|m| m.lineage).max().unwrap_or_default()
     }
 
-    /// Starts the service on a machine. Its monitors of before are gone by then.
+    /// Starts the service on a machine. Its previous monitors are gone by then.
     pub fn start(&mut self, id: NodeId) {
         self.start_with(id, Manner::Plain);
     }
@@ -47,8 +47,8 @@ impl World {
         self.start_with(id, Manner::Prevented);
     }
 
-    /// Starts it with force quorum: what its store says is the truth from now on, in a new lineage. A store that never
-    /// belonged to a cluster cannot be forced; then the service does not start.
+    /// Starts it with force quorum: its store becomes authoritative, in a new lineage. If the store never belonged to a
+    /// cluster, it cannot be forced and the service does not start.
     pub fn force_start(&mut self, id: NodeId) {
         let draw = self.device_dice.roll();
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else { return };
@@ -105,7 +105,7 @@ impl World {
         self.step(id, Event::Tick);
     }
 
-    /// The clock of the computer shows another time from now on, and the service goes on.
+    /// Sets the machine's wall clock while the service keeps running.
     pub fn set_clock(&mut self, id: NodeId, shown: Time) {
         self.step(id, Event::Clock { shown });
     }
@@ -155,17 +155,17 @@ impl World {
 
     // ---- backups ----
 
-    /// Copies the store of a machine to a safe place, as it is on the disk at the moment.
+    /// Backs up a machine's store as it currently is on disk.
     pub fn back_up(&mut self, id: NodeId) {
         if let Some(machine) = self.machines.get_mut(&id).filter(|m| m.rejoining.is_none()) {
             machine.backup = Some(Box::new((machine.voter, machine.lineage, machine.stored.clone())));
         }
     }
 
-    /// The service of a machine ends, its backup takes the place of the store, and the service starts again.
+    /// Stops a machine's service, restores its store from the backup, and restarts it.
     ///
-    /// A real service sees that its files are not those that it wrote, and joins again at once. Here that happens only where
-    /// the others would not notice by themselves: so their memory has to do in all other cases.
+    /// A real service detects that its files were replaced and rejoins at once. Here it does so only when the other
+    /// nodes would not notice, so their records must catch all other cases.
     pub fn put_back(&mut self, id: NodeId) {
         let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else { return };
         let (voter, lineage) = (machine.voter, machine.lineage);

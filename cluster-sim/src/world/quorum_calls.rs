@@ -19,14 +19,14 @@ pub struct Defender {
     pub monitor: MonitorKey,
     /// Its promise.
     pub defence: Defence,
-    /// Arbitrate was called: the service wants to hear of a loss.
+    /// Arbitrate was called, so the service expects loss reports.
     pub is_arbitrated: bool,
 }
 
 /// A device that a monitor is arbitrating for.
 #[derive(Clone, Debug)]
 pub struct Contest {
-    /// Told apart from earlier ones.
+    /// Identifies this attempt.
     pub number: u64,
     pub monitor: MonitorKey,
     /// What it has seen so far.
@@ -40,7 +40,7 @@ pub struct Contest {
 pub enum Purpose {
     /// Arbitrate, of this round.
     Arbitrate(u64),
-    /// Online, call of this generation, which takes so long.
+    /// Online, with the call's generation and duration.
     Online(u64, u64),
 }
 

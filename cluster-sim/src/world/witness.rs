@@ -26,7 +26,7 @@ const COPY_ACCESSES: u64 = 4;
 /// The witness's store as a service holds it.
 #[derive(Clone, Debug)]
 pub struct Hosting {
-    /// Told apart from earlier ones.
+    /// Identifies this instance.
     pub number: u64,
     /// The quorum resource.
     pub device: Guid,

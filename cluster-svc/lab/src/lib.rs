@@ -70,7 +70,7 @@ macro_rules! say {
 }
 use say;
 
-/// Runs a lab until Ctrl-C or SIGTERM; prints its address when it is ready. Returns when nothing of it runs any more.
+/// Runs a lab until Ctrl-C or SIGTERM, printing its address when ready. Returns once it has fully stopped.
 #[must_use]
 pub fn run(options: LabOptions) -> ExitCode {
     service::diagnostics();
@@ -218,13 +218,13 @@ impl RunningLab {
         self.guard.link(&self.url)
     }
 
-    /// What the front and the nodes ask for.
+    /// The token for the front and nodes.
     #[must_use]
     pub fn token(&self) -> &Token {
         &self.bench.token
     }
 
-    /// Stops the cluster in an orderly way, kills what does not come to an end, and removes a temporary directory.
+    /// Stops the cluster gracefully, kills whatever does not exit, and removes a temporary directory.
     pub async fn stop(&self) {
         // Who starts a lab here meanwhile waits instead of being refused.
         if let Err(error) = self.bench.folder.tell(&self.url, true) {

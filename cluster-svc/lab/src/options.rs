@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cluster_doors::cmrp::ForeignClients;
 
-/// Where the dashboard is when nothing else is said.
+/// The dashboard's default port.
 pub const DEFAULT_PORT: u16 = 7820;
 /// How many nodes a lab can have: as many as a cluster.
 pub const MOST_NODES: u32 = 64;
@@ -31,18 +31,18 @@ pub struct LabOptions {
     pub nodes: Option<u32>,
     /// How many networks the nodes share, each in a subnet of its own. 1: all nodes listen on 127.0.0.1, or where they did last.
     pub networks: u32,
-    /// What the names of new nodes begin with; a number follows.
+    /// The name prefix for new nodes; a number follows.
     pub node_prefix: String,
-    /// Where the nodes live. What is there already is started again. `None`: a temporary directory, removed at the end.
+    /// The nodes' directory. Existing nodes are restarted. `None`: a temporary directory, removed at the end.
     pub dir: Option<PathBuf>,
     /// Port of the dashboard on 127.0.0.1; 0 is any free one. A port that is taken is replaced by another one.
     pub port: u16,
-    /// The folder is a copy: make a cluster of its own of it.
+    /// The folder is a copy: turn it into a separate cluster.
     pub as_copy: bool,
     /// Create the sample groups, when the cluster is new.
     pub samples: bool,
-    /// After how long a service that ended unexpectedly is started again; `None`: never. A node that was killed or stopped
-    /// through the lab stays down until it is started through the lab.
+    /// The delay before restarting a service that exited unexpectedly; `None`: never. A node killed or stopped through
+    /// the lab stays down until started through the lab.
     pub recover_after: Option<Duration>,
     /// SameSubnetDelay of a new cluster in milliseconds, 250 to 2000.
     pub heartbeat_ms: u32,
@@ -54,8 +54,8 @@ pub struct LabOptions {
     pub rebuild: Rebuild,
     /// The name of a new cluster.
     pub cluster_name: String,
-    /// The command that is a Cluster service when the options of `cluster-svc run` follow. `None`: this executable with
-    /// the words `service run`.
+    /// The command that starts a Cluster service, given the options of `cluster-svc run`. `None`: this executable with
+    /// `service run`.
     pub service: Option<Vec<OsString>>,
     /// Write the file by which the `cluster` command finds the lab.
     pub announce: bool,
@@ -94,7 +94,7 @@ pub enum Rebuild {
     Nobody,
     /// Those that are damaged.
     Damaged,
-    /// This one, whatever it has.
+    /// This one, damaged or not.
     Node(String),
 }
 
@@ -135,7 +135,7 @@ pub enum LabError {
         /// The command that turns the copy into a separate cluster.
         remedy: String,
     },
-    /// What is in the folder makes no cluster.
+    /// The folder holds no usable cluster.
     #[error("the lab in {path} cannot be used: {reason}")]
     Unusable { path: PathBuf, reason: String },
     /// A node did not start.

@@ -55,7 +55,7 @@ enum Admission {
 }
 
 impl JoinToken {
-    /// A token that is good from `now` on for so long.
+    /// A token valid from `now` for the given time.
     #[must_use]
     pub fn new(secret: &Secret, mut members: Vec<SocketAddr>, now: Time, span: Duration) -> JoinToken {
         members.truncate(MAX_MEMBERS);
@@ -64,7 +64,7 @@ impl JoinToken {
         JoinToken { authority, members, pass: Pass { until, seal: secret.made_of(&Pass::purpose(until)) } }
     }
 
-    /// The token as people hand it on.
+    /// The token in shareable form.
     #[must_use]
     pub fn text(&self) -> String {
         format!("{START}{}", BASE64.encode(postcard::to_stdvec(self).expect("plain values of ours have a length")))
@@ -81,7 +81,7 @@ impl JoinToken {
     /// Asks the members in turn for the secret of the cluster.
     ///
     /// # Errors
-    /// In words, with what to do.
+    /// A message with a remedy.
     pub async fn redeem(&self) -> Result<Secret, String> {
         let (mut told, mut strangers) = (Vec::new(), 0);
         for member in &self.members {

@@ -20,7 +20,7 @@ use rustls::sign::CertifiedKey;
 
 use super::secret::Secret;
 
-/// How long a certificate of a node is good. Each start of a node makes a new one.
+/// How long a node's certificate is valid. A new one is issued at each start.
 pub const VALIDITY: Duration = Duration::from_secs(90 * 24 * 3600);
 /// So much earlier a certificate is good already: the clocks of machines differ.
 const CLOCKS_APART: Duration = Duration::from_secs(24 * 3600);
@@ -56,7 +56,7 @@ impl Authority {
         &self.fingerprint
     }
 
-    /// Its certificate, for browsers and other programs that want to have it.
+    /// Its certificate, for browsers and other programs.
     #[must_use]
     pub fn pem(&self) -> String {
         self.certificate.pem()

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use cluster_engine::Time;
 
-/// Tells engine time. Copies tell the same time.
+/// The source of engine time. Copies agree.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
@@ -16,13 +16,13 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Engine time begins with what the wall clock shows.
+    /// Starts engine time at the wall-clock time.
     #[must_use]
     pub fn start() -> Clock {
         Clock { start: Instant::now(), start_ms: shown().0 }
     }
 
-    /// What the wall clock shows, for people. It may jump: nothing is measured with it.
+    /// The wall-clock time, for display. It may jump, so nothing is measured with it.
     #[must_use]
     pub fn shown(&self) -> Time {
         shown()

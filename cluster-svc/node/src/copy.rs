@@ -26,14 +26,14 @@ use super::secret::Secret;
 use super::start::{Folders, STORE, fresh_guid};
 use super::store::StoreFile;
 
-/// What the folders of a cluster's nodes are, taken together.
+/// The combined provenance of a cluster's node folders.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Survey {
-    /// At least one of them is where it belongs, with everything that its node promised.
+    /// At least one is an original, with everything that its node promised.
     pub has_home: bool,
-    /// At least one was put back from a copy, and of its original there is no trace.
+    /// At least one was restored from a copy, and its original is gone.
     pub has_put_back: bool,
-    /// At least one is a copy of a folder that is still there: this one.
+    /// At least one is a copy of this folder, which still exists.
     pub copy_of: Option<PathBuf>,
 }
 
@@ -46,10 +46,10 @@ pub struct Made {
     pub index: u64,
 }
 
-/// Looks at the folders of all nodes. Folders without a node say nothing.
+/// Inspects all node folders, ignoring those without a node.
 ///
 /// # Errors
-/// In words, with the folder.
+/// A message naming the folder.
 pub fn survey(folders: &[PathBuf]) -> Result<Survey, String> {
     let mut found = Survey::default();
     for folder in folders {
@@ -65,10 +65,10 @@ pub fn survey(folders: &[PathBuf]) -> Result<Survey, String> {
     Ok(found)
 }
 
-/// Makes a cluster of its own of these nodes, of which none may run. Those that hold no node are left alone.
+/// Turns these nodes, all stopped, into a separate cluster. Folders without a node are left alone.
 ///
 /// # Errors
-/// In words: no store can be used, or the disk refuses.
+/// When no store is usable, or on a disk error.
 pub fn make_own(folders: &[PathBuf]) -> Result<Made, String> {
     let mut copies = Vec::new();
     let mut troubles = Vec::new();

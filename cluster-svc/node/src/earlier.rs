@@ -76,7 +76,7 @@ pub enum LifeError {
     Io { path: PathBuf, error: io::Error },
 }
 
-/// The right to be the one service on a directory; given back when dropped, or when the process ends in any way.
+/// A service's exclusive lock on a directory; released on drop or when the process ends in any way.
 pub struct Life {
     run_dir: PathBuf,
     /// Holds the lock.
@@ -119,7 +119,7 @@ impl Life {
     /// released, ports included.
     ///
     /// # Errors
-    /// When the system gives no second handle.
+    /// When the handle cannot be duplicated.
     pub fn keep_until_the_process_ends(&self) -> io::Result<()> {
         std::mem::forget(self.service.try_clone()?);
         Ok(())
@@ -218,8 +218,8 @@ fn holder(lock: &mut File) -> String {
     read.map_or_else(|_| String::new(), |_| text)
 }
 
-/// Waits for the end of a service whose lab has ended before it. A frozen one is woken, and one that takes too long is
-/// killed. Only who holds the lab's folder may ask for this: then no lab is alive that the service could belong to.
+/// Waits for a service that outlived its lab to exit. It is thawed if frozen, and killed if too slow. The caller must
+/// hold the lab's folder, which proves that no running lab owns the service.
 pub async fn end_orphan(run_dir: &Path) {
     let Ok(mut lock) = File::open(run_dir.join(SERVICE_LOCK)) else { return };
     let rounds = ORPHAN_GRACE.as_millis() / LOOK_INTERVAL.as_millis();

@@ -8,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use clusreg::VecMap;
 use cluster_engine::{Guid, Time};
 
-/// How many different findings are kept; what comes later is dropped, and the first of each kind is in the log anyway.
+/// The most distinct findings kept. Later ones are dropped, but the first of each kind is still logged.
 pub const MAX_FINDINGS: usize = 1_000;
 
 /// What kind of mistake.
@@ -29,9 +29,9 @@ pub enum FindingKind {
 pub struct Mistake {
     pub kind: FindingKind,
     pub dll_name: String,
-    /// The resource type, empty when it cannot be told.
+    /// The resource type; empty if unknown.
     pub resource_type: String,
-    /// The resource, when it can be told.
+    /// The resource, if known.
     pub resource: Option<Guid>,
     /// Its name at that time.
     pub resource_name: Option<String>,
@@ -49,12 +49,12 @@ pub struct Found {
     pub mistake: Mistake,
     /// What is wrong, and what to do.
     pub text: String,
-    /// What was done about it: the word of `CallGuard`, empty for the other kinds.
+    /// The action taken, as named by `CallGuard`; empty for the other kinds.
     pub mode: String,
     pub count: u64,
-    /// When first, by the clock of this node.
+    /// First seen, by this node's clock.
     pub first: Time,
-    /// When last.
+    /// Last seen.
     pub last: Time,
 }
 

@@ -12,10 +12,10 @@ use super::identity::Identity;
 use super::start::{Folders, StartError};
 use super::store::StoreFile;
 
-/// Makes the store of this node a cluster of its own. Durable when it returns; `identity` is what was saved.
+/// Turns this node's store into a separate cluster. Durable on return; `identity` is what was saved.
 ///
 /// # Errors
-/// [`StartError`]: nothing was forced, or the next start goes on with it; the text says what to do.
+/// [`StartError`]: either nothing was forced or the next start resumes it; the text gives the remedy.
 pub fn force_quorum(folders: &Folders, identity: &mut Identity) -> Result<(), StartError> {
     exchange::finish(folders, identity)?;
     prepare(folders, identity)?;

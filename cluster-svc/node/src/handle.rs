@@ -28,7 +28,7 @@ use super::pulse::Pulse;
 use super::secrets::Secrets;
 use super::vault::Vault;
 
-/// The node's service has ended, or is just ending; there is nobody left to ask.
+/// The node's service has stopped or is stopping.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the Cluster service of this node is stopping; ask another node")]
 pub struct Gone;
@@ -67,7 +67,7 @@ pub struct NodeFacts {
     pub lab: bool,
 }
 
-/// What a node's driver tells the others about itself once a second. Not agreed upon, only heard.
+/// What a node's driver reports about itself once a second. Gossiped, not replicated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerFacts {
     /// The process of its Cluster service.
@@ -126,7 +126,7 @@ impl NodeHandle {
         answered.await.map_err(|_| Gone)
     }
 
-    /// What this node knows the cluster to be. It stays as it is, and may be read at length.
+    /// An immutable copy of this node's cluster state, suitable for long reads.
     ///
     /// # Errors
     /// [`Gone`] when the node has stopped.
@@ -141,28 +141,28 @@ impl NodeHandle {
         self.parts.inbox.send(Input::CatchUp(reader)).await.is_ok() && may_read.await.unwrap_or(false)
     }
 
-    /// Asks for a change. The answer comes when the change is committed and applied on this node, or refused.
+    /// Submits a change. Returns when it is committed and applied on this node, or refused.
     ///
     /// # Errors
-    /// That it was refused, or that nobody knows what became of it.
+    /// When it was refused or its outcome is unknown.
     pub async fn submit(&self, command: Command) -> Result<Answer, NotDone> {
         let (answer, answered) = oneshot::channel();
         self.parts.inbox.send(Input::Submit { command, answer }).await.map_err(|_| Gone)?;
         answered.await.unwrap_or_else(|_| Err(ended_meanwhile()))
     }
 
-    /// A ResourceControl on a resource of this node, in its monitor. Answers the Win32 code and the output.
+    /// Calls ResourceControl on a local resource, in its monitor. Returns the Win32 code and output.
     ///
     /// # Errors
-    /// A refusal when the resource is not open on this node; an unknown outcome when its monitor goes away in the middle of
-    /// something that may have changed.
+    /// A refusal if the resource is not open on this node; an unknown outcome if its monitor dies during a call that
+    /// may have made changes.
     pub async fn control(&self, resource: Guid, code: u32, input: Vec<u8>) -> Result<(u32, Vec<u8>), NotDone> {
         let (answer, answered) = oneshot::channel();
         self.parts.inbox.send(Input::Control { resource, code, input, answer }).await.map_err(|_| Gone)?;
         answered.await.unwrap_or_else(|_| Err(ended_meanwhile()))
     }
 
-    /// A ResourceTypeControl, in this node's shared monitor, which is started when it is not there.
+    /// Calls ResourceTypeControl in this node's shared monitor, starting it if needed.
     ///
     /// # Errors
     /// As [`NodeHandle::control`].
@@ -179,7 +179,7 @@ impl NodeHandle {
         answered.await.unwrap_or_else(|_| Err(ended_meanwhile()))
     }
 
-    /// In which version of its library each resource is open on this node. Types that are built in have none.
+    /// The library version of each resource open on this node. Built-in types have none.
     ///
     /// # Errors
     /// [`Gone`] when the node has stopped.
@@ -194,26 +194,26 @@ impl NodeHandle {
         self.tell(Input::Renew(dll_name));
     }
 
-    /// What was told lately, oldest first, each with its local number: the `limit` notices that follow number `after`, or
-    /// the newest `limit` ones.
+    /// Recent notices with their local numbers, oldest first: up to `limit` following number `after`, or the newest
+    /// `limit`.
     #[must_use]
     pub fn history(&self, after: Option<u64>, limit: usize) -> Vec<(u64, Arc<Notice>)> {
         self.parts.history.read(after, limit)
     }
 
-    /// What the resource libraries of this node were found to do wrong, in the order in which it was first seen.
+    /// Mistakes found in this node's resource libraries, in order of first occurrence.
     #[must_use]
     pub fn findings(&self) -> Vec<Found> {
         self.parts.findings.all()
     }
 
-    /// Every notice from now on. A subscriber that falls behind hears that it lagged and reads [`NodeHandle::history`].
+    /// Every notice from now on. A subscriber that falls behind gets a lag error and reads [`NodeHandle::history`].
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<(u64, Arc<Notice>)> {
         self.parts.history.subscribe()
     }
 
-    /// What each command changes from now on. A subscriber that falls behind hears that it lagged.
+    /// Each command's changes from now on. A subscriber that falls behind gets a lag error.
     #[must_use]
     pub fn updates(&self) -> broadcast::Receiver<Arc<Update>> {
         self.parts.history.updates()
@@ -231,7 +231,7 @@ impl NodeHandle {
         &self.parts.pulse
     }
 
-    /// What encrypts and decrypts for resource libraries.
+    /// Encryption for resource libraries.
     #[must_use]
     pub fn vault(&self) -> &Vault {
         &self.parts.vault
@@ -246,7 +246,7 @@ impl NodeHandle {
     /// Accepts the next secret of the cluster, sealed by a member. Durable when it returns.
     ///
     /// # Errors
-    /// Who sealed it is no member, or the nodes have agreed on no such secret.
+    /// When a non-member sealed it, or the nodes have not agreed on it.
     pub async fn take_next_secret(&self, sealed: &[u8]) -> Result<(), Refusal> {
         let next = self.parts.secrets.borrow().open(sealed).ok_or_else(|| {
             Refusal::new(
@@ -265,13 +265,13 @@ impl NodeHandle {
         self.parts.facts.clone()
     }
 
-    /// What the nodes tell about their processes, this node included.
+    /// Each node's report on its processes, this node included.
     #[must_use]
     pub fn peers(&self) -> VecMap<NodeId, PeerFacts> {
         self.parts.peers.facts()
     }
 
-    /// Why this node is no member of its cluster any more, when a member has told it so. It goes on showing what it knew.
+    /// Why this node was expelled, if a member has notified it. It keeps showing its last known state.
     #[must_use]
     pub fn expelled(&self) -> Option<String> {
         self.parts.peers.expelled()
@@ -288,7 +288,7 @@ impl NodeHandle {
         self.parts.peers.set_link(node, at, link);
     }
 
-    /// Stops the node in an orderly way. Returns at once; the process ends when everything is given up.
+    /// Stops the node gracefully. Returns at once; the process exits when everything is released.
     pub fn stop(&self) {
         self.tell(Input::Stop);
     }
@@ -298,12 +298,12 @@ impl NodeHandle {
         self.tell(Input::StopCluster);
     }
 
-    /// Says where another node listens.
+    /// Supplies another node's address.
     pub fn hear_address(&self, node: NodeId, address: String) {
         self.tell(Input::Address { node, address });
     }
 
-    /// Stops the node without giving up anything to other nodes first: its monitors end their resources.
+    /// Stops the node without handing anything over first: its monitors terminate their resources.
     pub fn stop_now(&self) {
         self.tell(Input::StopNow);
     }

@@ -45,8 +45,8 @@ impl History {
         }
     }
 
-    /// Publishes the notices in the state that this node has not published: it has just started, or was filled from
-    /// another node.
+    /// Publishes the state's notices that this node has not yet published, after a start or a snapshot from another
+    /// node.
     pub fn catch_up(&self, recent: &Recent) {
         let last = self.ring.lock().unwrap_or_else(PoisonError::into_inner).last;
         if recent.last() > last {

@@ -35,21 +35,21 @@ pub struct Identity {
     format: u32,
     pub name: String,
     pub node: NodeId,
-    /// The id of its store as a voter.
+    /// Its store's voter id.
     pub voter: VoterId,
     /// The incarnation that ran last ([`next_life`]). Raised before anything else happens at a start.
     pub incarnation: u64,
     /// The id of the cluster, as text in its usual form.
     pub cluster: String,
-    /// What members prove to each other to know.
+    /// The secret that authenticates members.
     pub secret: Secret,
     /// The one that the cluster is about to get (see [`super::secrets`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_secret: Option<Secret>,
-    /// Those that it had before, the newest first.
+    /// Previous secrets, newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_secrets: Vec<Secret>,
-    /// What election time-outs are drawn from; the same on all nodes.
+    /// Seeds the election timeouts; the same on all nodes.
     pub seed: u64,
     /// The lineage of its store (reference 07.6, force quorum).
     #[serde(default)]
@@ -57,18 +57,18 @@ pub struct Identity {
     /// This node forced quorum and so began the lineage.
     #[serde(default)]
     pub forced: bool,
-    /// The store that belongs to this identity is made, and not yet in its place (see [`super::exchange`]).
+    /// This identity's store has been created but not yet moved into place (see [`super::exchange`]).
     #[serde(default)]
     pub is_exchanging: bool,
-    /// The store was put back to an earlier state, as the others remember. It is not used any more; the node joins again.
+    /// Other nodes found that the store was rolled back. It is no longer used, and the node rejoins.
     #[serde(default)]
     pub has_forgotten: bool,
-    /// Where this folder is, so that a copy of it gives itself away.
+    /// This folder's location, used to detect copies.
     #[serde(default)]
     pub home: Option<Home>,
     /// Where this node listened last for other nodes.
     pub address: String,
-    /// Its addresses, each on a network of its own, as in `127.1.0.1/16`. None: it has the one above alone.
+    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address above.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub interfaces: Vec<String>,
     /// Where its REST API listened last.
@@ -83,7 +83,7 @@ pub enum IdentityError {
     /// The file cannot be read or written.
     #[error("{path}: {error}; check the permissions of the folder and the space on the disk")]
     Io { path: PathBuf, error: io::Error },
-    /// The file is there but says nothing sensible.
+    /// The file exists but is invalid.
     #[error("{path} is damaged ({reason})")]
     Damaged { path: PathBuf, reason: String },
 }
@@ -142,7 +142,7 @@ impl Identity {
         }
     }
 
-    /// Writes the file, which says of itself which one it is. Durable when it returns.
+    /// Writes the file, recording its own file id in it. Durable on return.
     ///
     /// # Errors
     /// [`IdentityError::Io`]; the former content is still there.
@@ -196,19 +196,18 @@ pub fn next_life(last: u64) -> u64 {
     ((last >> DRAWN_BITS) + 1) << DRAWN_BITS | drawn
 }
 
-/// Replaces a file of the owner: write a temporary one, make it durable, rename it, make the folder durable.
+/// Replaces an owner-only file: writes a temporary file, syncs it, renames it, and syncs the folder.
 ///
 /// # Errors
-/// What the system says; the former content is still there.
+/// The I/O error; the old content is intact.
 pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     replace_with(path, |_| content.to_vec(), || {})
 }
 
-/// [`replace`], and something else that has to happen at the same moment: `first` is done when the new content is safe, and just before
-/// it takes the place of the old one.
+/// Like [`replace`], but runs `first` once the new content is durable, just before it replaces the old.
 ///
 /// # Errors
-/// What the system says; the former content is still there.
+/// The I/O error; the old content is intact.
 pub fn replace_just_after(path: &Path, content: &[u8], first: impl FnOnce()) -> io::Result<()> {
     replace_with(path, |_| content.to_vec(), first)
 }

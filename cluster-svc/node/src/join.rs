@@ -21,7 +21,7 @@ use super::start::functional_level;
 use super::tls::{Connection, Tls};
 use super::wire::{First, FirstAnswer, Membership};
 
-/// How long a newcomer goes on asking before it gives up.
+/// How long a newcomer retries before giving up.
 pub const JOIN_LIMIT: Duration = Duration::from_secs(60);
 /// The pause between two rounds of asking.
 const ROUND_PAUSE: Duration = Duration::from_millis(300);
@@ -32,7 +32,7 @@ const SPONSOR_LIMIT: Duration = Duration::from_secs(5);
 /// The longest name of a node, in characters: what NetBIOS allows (reference 08.1).
 pub const MAX_NAME_CHARS: usize = 15;
 
-/// Who asks to become a member.
+/// A node asking to join.
 #[derive(Clone, Copy, Debug)]
 pub struct Applicant<'a> {
     pub name: &'a str,
@@ -47,10 +47,10 @@ pub struct Applicant<'a> {
 /// Why a newcomer did not become a member.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// A sponsor said no, and will go on saying no.
+    /// A sponsor refused permanently.
     #[error("{sponsor} refused: {reason}")]
     Refused { sponsor: String, reason: String },
-    /// Somebody listens at each of the addresses, and nobody there knows the secret.
+    /// Every address has a listener, but none knows the secret.
     #[error(
         "nobody at {sponsors} knows the secret that this node was given; use the addresses and the secret of the \
          same cluster. If its secret was rotated since, `cluster node token` on a member makes a new join token"
@@ -62,7 +62,7 @@ pub enum JoinError {
     /// Nobody could help in time.
     #[error("no member admitted this node within {} s; last answers: {last}. Start one of the named nodes, and check that its cluster has quorum", JOIN_LIMIT.as_secs())]
     NobodyHelped {
-        /// What each of them said last.
+        /// Each one's last response.
         last: String,
     },
 }

@@ -18,7 +18,7 @@ use super::handle::{Link, NodeHandle};
 
 /// The path by which a node's links are cut and restored.
 pub const CUT_PATH: &str = "/api/v1/lab/cut";
-/// The path by which a node hears where the others listen: [`Addresses`].
+/// The path that gives a node the other nodes' addresses: [`Addresses`].
 pub const ADDRESSES_PATH: &str = "/api/v1/lab/addresses";
 /// The path by which a node's access to shared storage is cut and restored.
 pub const STORAGE_PATH: &str = "/api/v1/lab/storage";
@@ -35,7 +35,7 @@ pub struct Cut {
     pub incoming: bool,
     /// Drop what goes to it.
     pub outgoing: bool,
-    /// Only what passes this address of the node that is asked; without it, everything.
+    /// Only traffic through this address of the receiving node; if absent, all traffic.
     #[serde(default)]
     pub at: Option<IpAddr>,
 }
@@ -44,7 +44,7 @@ pub struct Cut {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct StorageCut {
-    /// No disk and no share is to be reached from now on.
+    /// Makes all disks and shares unreachable.
     pub cut: bool,
 }
 

@@ -29,12 +29,12 @@ pub const MAX_LINE_BYTES: usize = 8192;
 pub struct LogLine {
     /// Engine time.
     pub at: Time,
-    /// The process that speaks.
+    /// The logging process.
     pub process_id: u32,
     pub level: Level,
-    /// The part that speaks, without brackets.
+    /// The component, without brackets.
     pub component: &'static str,
-    /// What it says. Line breaks are written as blanks.
+    /// The message. Line breaks become spaces.
     pub text: String,
 }
 
@@ -97,7 +97,7 @@ impl LogWriter {
     /// Opens the log and starts its thread.
     ///
     /// # Errors
-    /// When the file cannot be opened, or the system gives no thread.
+    /// When opening the file or spawning the thread fails.
     pub fn open(path: &Path, clock: Clock) -> io::Result<(LogWriter, LogThread)> {
         let file = LogFile::open(path)?;
         let (lines, queue) = sync_channel(QUEUE_LINES);

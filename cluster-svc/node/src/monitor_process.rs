@@ -58,7 +58,7 @@ pub(super) struct MonitorSetting {
     pub(super) clock: Clock,
 }
 
-/// News of a monitor.
+/// A monitor event.
 #[derive(Debug)]
 pub enum MonitorEvent {
     /// The monitor sent a message.
@@ -67,7 +67,7 @@ pub enum MonitorEvent {
     Ended {
         /// How, in words.
         text: String,
-        /// The calls into libraries that were under way, when it did not end because somebody wanted it.
+        /// The library calls in progress, if it ended unexpectedly.
         interrupted: Vec<Interrupted>,
     },
 }
@@ -416,7 +416,7 @@ async fn lines(mut output: impl AsyncRead + Unpin, mut tell: impl FnMut(String))
     flush(&mut line);
 }
 
-/// Where the executable of this process lies: it is the service, the monitor and the guard in one.
+/// The path of this executable, which serves as the service, the monitor and the guard.
 pub fn own_executable() -> std::io::Result<PathBuf> {
     let path = std::env::current_exe()?;
     // An executable that was replaced while it runs is said to be deleted on Linux; the new one is as good.

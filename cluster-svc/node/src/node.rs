@@ -43,7 +43,7 @@ use super::witness::{DeviceSpec, Take, Witness, WitnessNews};
 use clients::{Clients, Ticket};
 pub use input::{Input, TypeName};
 
-/// How many inputs wait for the node's task before their senders have to wait.
+/// How many inputs can queue for the node's task before senders block.
 pub const INBOX_INPUTS: usize = 1024;
 /// How many inputs are taken in a row before timers are looked at.
 const INPUTS_PER_TURN: usize = 64;
@@ -57,14 +57,14 @@ const SHORTEST_TIMER: Duration = Duration::from_millis(1);
 /// How a node's task has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The node was told to stop, and has stopped.
+    /// The node stopped on request.
     Stopped,
-    /// Its store belongs to a past that was forced out (event 5396). Everything that ran was terminated; the node has to
-    /// join again with an empty store.
+    /// Its store's lineage was superseded (event 5396). Everything that ran was terminated; the node must rejoin with
+    /// an empty store.
     Rejoin(Rejoin),
 }
 
-/// What a node needs that has to join again.
+/// What a node needs to rejoin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejoin {
     /// The lineage that has quorum now.

@@ -173,7 +173,7 @@ pub struct PeerSetting {
     pub table: Arc<PeerTable>,
     /// The cluster log.
     pub log: LogWriter,
-    /// What members know each other by.
+    /// Authenticates members.
     pub secrets: watch::Receiver<Secrets>,
     /// The certificates of a node on a network.
     pub tls: Option<Tls>,
@@ -211,12 +211,12 @@ impl Peers {
         Peers { setting, links, ways, own, told: Gossip::default(), turn: 0 }
     }
 
-    /// Somebody says where a node listens. The first time this starts its connection; later it is one more place to try.
+    /// Adds a reported address for a node. The first starts its connection; later ones are alternatives to try.
     pub fn hear_address(&mut self, node: NodeId, address: &str) {
         self.learn(node, |addresses| addresses.hear(address));
     }
 
-    /// A node says where it listens itself. It is called there from now on.
+    /// Records a node's self-reported address, which is used from now on.
     pub fn greeted(&mut self, node: NodeId, address: &str) {
         self.learn(node, |addresses| addresses.say(address));
     }
@@ -236,7 +236,7 @@ impl Peers {
         }
     }
 
-    /// Follows the addresses that the nodes have on each of several networks. All addresses of a node have the same port.
+    /// Tracks each node's addresses across multiple networks. All of a node's addresses use the same port.
     pub fn follow_networks(&mut self, state: &ClusterState) {
         let networks = &state.config.networks;
         if networks.len() < 2 {
@@ -289,19 +289,19 @@ impl Peers {
         outgoing
     }
 
-    /// Is the node called at all?
+    /// Is this node a known peer?
     #[must_use]
     pub fn knows(&self, node: NodeId) -> bool {
         self.links.contains_key(&node)
     }
 
-    /// Where a node is called first.
+    /// The first address to try.
     #[must_use]
     pub fn address(&self, node: NodeId) -> Option<String> {
         self.links.get(&node).map(|outgoing| outgoing.addresses.borrow().of_attempt(0).0.to_owned())
     }
 
-    /// Forgets a node that is no member any more.
+    /// Forgets a former member.
     pub fn forget(&mut self, gone: impl Fn(NodeId) -> bool) {
         self.links.retain(|node, _| !gone(*node));
         self.ways.retain(|(node, _), _| !gone(*node));

@@ -20,7 +20,7 @@ use super::identity::{FILE_NAME, Identity};
 use super::journal;
 use super::start::Folders;
 
-/// A file as the system knows it.
+/// A file's OS-level identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     inode: u64,
@@ -47,9 +47,9 @@ pub enum Provenance {
     Home,
     /// That one, moved from here.
     Moved(PathBuf),
-    /// A copy of this one, which is there.
+    /// A copy of this existing folder.
     Copy(PathBuf),
-    /// A copy that stands in the place of the original, or whose original is not there any more.
+    /// A copy that replaced the original, or whose original is gone.
     PutBack,
 }
 
@@ -72,11 +72,11 @@ impl Mark {
 }
 
 impl Home {
-    /// The home of a node in this folder, whose identity file is about to be written. A store that is not there yet is
-    /// noted later.
+    /// The home of a node in this folder, for the identity file about to be written. A store not yet created is
+    /// recorded later.
     ///
     /// # Errors
-    /// When the store is there and cannot be looked at.
+    /// When the store exists but cannot be inspected.
     pub fn of(folders: &Folders) -> io::Result<Home> {
         let store = match fs::metadata(journal::mark_file(&folders.store)) {
             Ok(file) => Some(Mark::of(&file)),
@@ -110,7 +110,7 @@ impl Home {
     }
 }
 
-/// What the folder of this identity is.
+/// The folder's provenance.
 ///
 /// # Errors
 /// When its files cannot be looked at.

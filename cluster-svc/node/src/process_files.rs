@@ -34,7 +34,7 @@ pub enum NodeProcess {
 }
 
 impl NodeProcess {
-    /// Its number; for an application that of its first process.
+    /// Its process id; for an application, its first process's.
     #[must_use]
     pub fn number(self) -> i32 {
         match self {
@@ -69,7 +69,7 @@ pub fn forget(run_dir: &Path, process_id: u32) {
     let _ = fs::remove_file(run_dir.join(format!("{process_id}.pid")));
 }
 
-/// The living processes of a node: those whose birth is the one that was noted, and those that belong to a monitor's lock.
+/// A node's live processes: those whose start time matches the record, and those that belong to a monitor's lock.
 #[must_use]
 pub fn living(run_dir: &Path) -> Vec<NodeProcess> {
     let Ok(entries) = fs::read_dir(run_dir) else { return Vec::new() };
@@ -94,7 +94,7 @@ pub fn is_monitor_lock(path: &Path) -> bool {
     name.starts_with("monitor-") && name.ends_with(".lock")
 }
 
-/// The living processes that belong to one of these locks, apart from this one. Empty where the system does not tell.
+/// The other live processes that belong to one of these locks. Empty if the OS does not expose this.
 #[must_use]
 pub fn members(locks: &[PathBuf]) -> BTreeSet<i32> {
     let locks: Vec<PathBuf> = locks.iter().filter_map(|path| path.canonicalize().ok()).collect();
@@ -135,7 +135,7 @@ fn holders(files: &[PathBuf]) -> Vec<i32> {
     numbers.filter(has_open).collect()
 }
 
-/// Forgets all processes but this one: the files were copied from another folder, and speak of the processes of that.
+/// Forgets all processes but this one, because the files were copied from another folder and describe its processes.
 pub fn forget_all(run_dir: &Path) {
     let own = format!("{}.pid", std::process::id());
     let Ok(entries) = fs::read_dir(run_dir) else { return };

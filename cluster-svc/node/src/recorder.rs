@@ -26,7 +26,7 @@ pub struct RecordHead {
     /// [`RECORD_VERSION`].
     pub version: u32,
     pub node: NodeId,
-    /// The id of its store as a voter.
+    /// Its store's voter id.
     pub voter: VoterId,
     /// The incarnation of its service.
     pub incarnation: u64,
@@ -36,7 +36,7 @@ pub struct RecordHead {
     pub interfaces: Vec<String>,
     /// The version of the program.
     pub program: String,
-    /// What election time-outs are drawn from.
+    /// Seeds the election timeouts.
     pub seed: u64,
     /// When the engine was made.
     pub at: Time,
@@ -78,10 +78,10 @@ impl Recorder {
         Ok(recorder)
     }
 
-    /// Adds a step. Ends silently at [`MAX_RECORD_BYTES`]: a recording is a help, never a reason to stop.
+    /// Adds a step. Stops silently at [`MAX_RECORD_BYTES`], since recording must never stop the node.
     ///
     /// # Errors
-    /// When the disk refuses; the caller gives the recording up.
+    /// On a disk error; the caller abandons the recording.
     pub fn step(&mut self, step: &RecordStep) -> io::Result<()> {
         if self.is_full { Ok(()) } else { self.append(step) }
     }

@@ -8,7 +8,7 @@ use resmon::protocol::{RegistryAnswer, RegistryCall};
 /// ERROR_FILE_NOT_FOUND: no such key or value.
 const NOT_FOUND: u32 = 2;
 
-/// What becomes of a call.
+/// How a call is handled.
 #[derive(Debug, PartialEq)]
 pub enum Work {
     /// It is answered at once.
@@ -22,7 +22,7 @@ pub enum Work {
     },
 }
 
-/// Looks at a call against the present state.
+/// Evaluates a call in the current state.
 pub fn work(hive: &Hive, call: RegistryCall) -> Work {
     match call {
         RegistryCall::Open { path } => Work::Answer(match hive.key(&path) {

@@ -26,13 +26,13 @@ use super::secrets::Secrets;
 use super::tls::{self, Connection};
 use super::wire::{self, First, FirstAnswer};
 
-/// The variable in which the secret of a cluster may be handed on to a service.
+/// The environment variable that can pass the cluster secret to a service.
 pub const SECRET_VARIABLE: &str = "CLUSTER_SECRET";
 
 /// The longest secret, in bytes.
 const MAX_SECRET_BYTES: usize = 256;
 
-/// The secret of a cluster. It is in nobody's messages, and not in what is printed.
+/// The cluster secret. It never appears in messages or printed output.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Secret(String);
@@ -44,20 +44,20 @@ impl fmt::Debug for Secret {
 }
 
 impl Secret {
-    /// Draws the secret of a new cluster.
+    /// Generates a new cluster's secret.
     #[must_use]
     pub fn draw() -> Secret {
         Secret(uuid::Uuid::new_v4().simple().to_string())
     }
 
-    /// A secret as people hand it on, perhaps with a line end after it; `None` when it is none.
+    /// Parses a secret, allowing a trailing newline; `None` if invalid.
     #[must_use]
     pub fn read(text: &str) -> Option<Secret> {
         let text = text.trim();
         (!text.is_empty() && text.len() <= MAX_SECRET_BYTES).then(|| Secret(text.to_owned()))
     }
 
-    /// The text, for whoever hands it on to a process of its own.
+    /// The text, for passing to a child process.
     #[must_use]
     pub fn text(&self) -> &str {
         &self.0

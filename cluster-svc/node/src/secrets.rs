@@ -24,13 +24,13 @@ use tokio::sync::watch;
 use super::secret::Secret;
 use super::vault;
 
-/// The key of the cluster registry where the nodes agree on marks of secrets.
+/// The cluster registry key that holds the agreed fingerprints of secrets.
 pub const KEY: &str = "Secret";
-/// The value with the mark of the secret that members are being given.
+/// The value with the fingerprint of the secret being distributed.
 pub const NEXT: &str = "Next";
-/// The value with the mark of the last one that all were given.
+/// The value with the fingerprint of the last one distributed.
 pub const PRESENT: &str = "Present";
-/// So many former secrets are kept; what was encrypted before is lost then.
+/// The most former secrets kept. Data encrypted with older ones is lost.
 pub const MAX_FORMER: usize = 500;
 
 /// The cluster secrets that a node holds.
@@ -38,7 +38,7 @@ pub const MAX_FORMER: usize = 500;
 pub struct Secrets {
     /// The one that it authenticates with.
     pub present: Secret,
-    /// One that it was given, and that the nodes have not begun to use as far as this one knows.
+    /// One that it has received but does not yet know to be in use.
     pub next: Option<Secret>,
     /// Those that are refused, the newest first.
     pub former: Vec<Secret>,
@@ -61,7 +61,7 @@ impl Secrets {
         self.accepted().chain(&self.former)
     }
 
-    /// The next secret, written so that only members can read it.
+    /// Encrypts the next secret so only members can read it.
     #[must_use]
     pub fn seal(&self, next: &Secret) -> Vec<u8> {
         vault::encrypt(&envelope(&self.present), next.text().as_bytes())

@@ -38,11 +38,11 @@ use super::witness::{Witness, WitnessSetting};
 
 /// The version that nodes tell each other.
 pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
-/// Makes a program pass for one that reaches this functional level. Tests of an upgrade need two versions.
+/// Overrides the functional level that the program claims to support. Upgrade tests need two versions.
 pub const LEVEL_VARIABLE: &str = "WOLFDEN_FUNCTIONAL_LEVEL";
 /// Types that come with a feature of Windows; a cluster has them when that is installed, or imported with its configuration.
 const OF_FEATURES: [&str; 2] = ["MSMQ", "MSMQTriggers"];
-/// Where a new cluster is found, besides at its nodes.
+/// A new cluster's own address, besides its nodes'.
 pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
 
 /// The name of the store in a node's directory.
@@ -61,10 +61,10 @@ pub struct Folders {
 }
 
 impl Folders {
-    /// Makes those that are missing, apart from the store, and shuts them to other users.
+    /// Creates missing folders, except the store, and makes them private.
     ///
     /// # Errors
-    /// When one of them belongs to another user, or the system refuses.
+    /// When one belongs to another user, or on an I/O error.
     pub fn make(directory: &Path) -> io::Result<Folders> {
         // Once it has the identity of a node it is the node's alone, whatever rights it had.
         if directory.join(identity::FILE_NAME).exists() {
@@ -86,16 +86,16 @@ impl Folders {
         self.log.join("cluster.log")
     }
 
-    /// A store that is being made and is not in its place yet.
+    /// The staging path for a store being created.
     #[must_use]
     pub fn new_store(&self) -> PathBuf {
         self.directory.join("store.new")
     }
 
-    /// Puts a store aside that must not be used any more, without losing it. Does nothing when there is none.
+    /// Sets aside a store that must no longer be used, without deleting it. Does nothing if there is none.
     ///
     /// # Errors
-    /// When the system refuses.
+    /// On an I/O error.
     pub fn put_store_aside(&self) -> io::Result<Option<PathBuf>> {
         if !self.store.exists() {
             return Ok(None);
@@ -118,12 +118,12 @@ pub enum StartError {
     Store(#[from] StoreFailure),
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The store is whole but makes no sense to the engine.
+    /// The store is intact but the engine rejects it.
     #[error("the store in {folder} cannot be used: {error}")]
     Engine { folder: PathBuf, error: ReplicaError },
     #[error("the recording {path} cannot be started: {error}; name a file that does not exist yet")]
     Record { path: PathBuf, error: io::Error },
-    /// Anything else that the system refused.
+    /// Any other I/O error.
     #[error("the node cannot be started: {0}")]
     Io(#[from] io::Error),
 }
@@ -143,7 +143,7 @@ pub fn form(
     form_found_at(folders, node_name, cluster_name, address, properties, core(), at)
 }
 
-/// [`form`], with the address at which the cluster itself is found.
+/// [`form`], with the cluster's own address.
 ///
 /// # Errors
 /// [`StartError`].
@@ -220,7 +220,7 @@ pub struct NodeSetting {
     pub identity: Identity,
     /// The directory that all nodes see.
     pub shared_dir: PathBuf,
-    /// The right to run on its directory.
+    /// The lock on its directory.
     pub life: Life,
     pub clock: Clock,
     /// The cluster log.
@@ -233,7 +233,7 @@ pub struct NodeSetting {
     pub links: Vec<(NodeId, Link)>,
     /// It is part of a lab.
     pub lab: bool,
-    /// It may join, and neither votes nor leads before it has (reference 07.6).
+    /// It neither votes nor leads until it has joined (reference 07.6).
     pub prevent_quorum: bool,
     /// The certificates of a node on a network, and the port of its REST API there.
     pub tls: Option<(Tls, u16)>,

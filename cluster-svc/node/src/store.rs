@@ -36,7 +36,7 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 pub enum StoreFailure {
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A record that is no record of ours.
+    /// An unrecognized record.
     #[error("the store in {folder} is damaged: {reason}")]
     Damaged {
         folder: PathBuf,
@@ -50,7 +50,7 @@ pub enum StoreFailure {
     )]
     Newer {
         folder: PathBuf,
-        /// The level of the store, as far as it can be told.
+        /// The store's level, if it can be determined.
         found: String,
         /// The level of this program.
         known: FunctionalLevel,
@@ -67,7 +67,7 @@ pub enum StoreFailure {
 }
 
 impl StoreFailure {
-    /// Is the content lost? Otherwise it is there and cannot be reached at the moment.
+    /// Whether the content is lost, rather than temporarily inaccessible.
     #[must_use]
     pub fn is_damage(&self) -> bool {
         match self {
@@ -87,8 +87,8 @@ pub struct StoreFile {
 }
 
 impl StoreFile {
-    /// Makes the store of a new member: of the first node with the first state, of a newcomer empty, after force quorum
-    /// with everything that its former store held. Durable when it returns.
+    /// Creates a new member's store: with the initial state for the first node, empty for a newcomer, or with the
+    /// former store's contents after force quorum. Durable on return.
     ///
     /// # Errors
     /// [`StoreFailure`] names the folder.
@@ -147,12 +147,12 @@ impl StoreFile {
     }
 }
 
-/// What the store's thread has to say to the node's task.
+/// The store thread's report to the node's task.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StoreProgress {
     /// Everything up to this number is durable.
     pub persisted: u64,
-    /// The store takes nothing more. The node has to end at once: it cannot keep promises any longer.
+    /// The store accepts no more writes. The node must stop at once: it cannot keep its promises.
     pub failure: Option<String>,
 }
 
@@ -164,7 +164,7 @@ enum Job {
     Identity(Box<Identity>, PathBuf, Option<oneshot::Sender<bool>>),
 }
 
-/// The running store: takes batches, tells how far it is.
+/// The running store: takes batches and reports progress.
 pub struct Store {
     jobs: Option<Sender<Job>>,
     pub progress: watch::Receiver<StoreProgress>,
@@ -176,7 +176,7 @@ impl Store {
     /// Starts the thread.
     ///
     /// # Errors
-    /// When the system gives no thread.
+    /// When it cannot be spawned.
     pub fn start(file: StoreFile, log: LogWriter) -> std::io::Result<Store> {
         // Bounded by `has_room`, which the node's task asks before it takes another event.
         let (jobs, queue) = channel();
@@ -206,25 +206,25 @@ impl Store {
         }
     }
 
-    /// Saves the identity file, in order with everything else. Never waits; told in the log when it fails.
+    /// Saves the identity file, in order with other writes. Never blocks; a failure is logged.
     pub fn save_identity(&self, identity: Identity, directory: PathBuf) {
         self.save_identity_for(identity, directory, None);
     }
 
-    /// The same, for somebody who has to know whether it is durable.
+    /// The same, but reports whether it is durable.
     pub fn save_identity_for(&self, identity: Identity, directory: PathBuf, asker: Option<oneshot::Sender<bool>>) {
         if let Some(jobs) = &self.jobs {
             let _ = jobs.send(Job::Identity(Box::new(identity), directory, asker));
         }
     }
 
-    /// False when so many writes wait that the node should take no more events until some are done.
+    /// False when the write queue is full and the node should stop taking events until it has room.
     #[must_use]
     pub fn has_room(&self) -> bool {
         self.asked.saturating_sub(self.progress.borrow().persisted) < QUEUE_WRITES
     }
 
-    /// Finishes what was asked for and closes the files.
+    /// Finishes pending writes and closes the files.
     pub fn close(mut self) {
         self.jobs = None;
         if let Some(thread) = self.thread.take() {

@@ -34,7 +34,7 @@ const RENEWALS: u32 = 30;
 /// A connection with a machine that has given no sign of life for so long has ended.
 const SILENCE_LIMIT: Duration = Duration::from_secs(4);
 
-/// What a node on a network needs to talk to others, and they to it.
+/// A networked node's TLS setup, for both directions.
 #[derive(Clone)]
 pub struct Tls {
     node: Arc<NodeOfCluster>,
@@ -69,8 +69,8 @@ struct Paper {
 }
 
 impl Tls {
-    /// For the node of this name that listens at this address; `None` when that is an address of the computer alone. Its
-    /// certificates are good for so long each.
+    /// For the node with this name and listening address; `None` for a loopback address. Each certificate is valid for
+    /// the given duration.
     #[must_use]
     pub fn of_node(secrets: &Secrets, name: &str, address: &str, clock: Clock, validity: Duration) -> Option<Tls> {
         let host = address.parse::<SocketAddr>().ok().map(|address| address.ip()).filter(|host| !host.is_loopback())?;
@@ -92,7 +92,7 @@ impl Tls {
         *self.papers.0.write().unwrap_or_else(PoisonError::into_inner) = papers;
     }
 
-    /// Makes new certificates for as long as the node lives.
+    /// Renews the certificates while the node runs.
     pub async fn renew(self) {
         loop {
             tokio::time::sleep(self.node.validity / RENEWALS).await;
@@ -225,10 +225,10 @@ impl fmt::Debug for Connection {
 const ANYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
 
 impl Connection {
-    /// Calls a node, as a member if there is a certificate to show.
+    /// Connects to a node, as a member if there is a certificate.
     ///
     /// # Errors
-    /// What the system says, or in words that it is a stranger.
+    /// An I/O error, or that the peer is not a member.
     pub async fn open(address: &str, tls: Option<&Tls>) -> io::Result<Connection> {
         match tls {
             Some(tls) => {

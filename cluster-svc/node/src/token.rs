@@ -34,18 +34,18 @@ impl std::fmt::Debug for Token {
     }
 }
 
-/// The token as it is now: a cluster on a network may get another one.
+/// The current token. A networked cluster's token may change.
 pub type Tokens = watch::Receiver<Token>;
 
-/// A token that nobody has had before.
+/// Generates a new token.
 #[must_use]
 pub fn fresh() -> String {
     format!("{TOKEN_START}{}", uuid::Uuid::new_v4().simple())
 }
 
 impl Token {
-    /// That of the cluster with this shared directory; made when there is none. Of several processes that start together one
-    /// makes it.
+    /// The token of the cluster with this shared directory, created if missing. If several processes race, only one
+    /// creates it.
     ///
     /// # Errors
     /// When the file cannot be read or made, belongs to another user, or holds something else; the text names it.
@@ -65,9 +65,9 @@ impl Token {
         Ok(Token { text, file })
     }
 
-    /// That of a cluster on a network. It follows from the secret, so that every node has the same, and it names the authority of
-    /// the cluster to who uses it elsewhere. Written where programs of this computer look for it; whoever lets them in hears of it
-    /// just before, because they compare.
+    /// A networked cluster's token. It is derived from the secret, so all nodes share it, and identifies the cluster's
+    /// authority to remote clients. It is written where local programs look for it; the server gets it just before,
+    /// because they compare the two.
     ///
     /// # Errors
     /// When the file cannot be written; the text names it.

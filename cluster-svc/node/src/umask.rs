@@ -15,14 +15,14 @@ const VARIABLE: &str = "WOLFDEN_UMASK";
 /// Set while this process has another one.
 static USERS: OnceLock<Mode> = OnceLock::new();
 
-/// From here on this process makes everything for its owner alone. Called once, by a Cluster service.
+/// Makes everything this process creates from now on owner-only. Called once, by a Cluster service.
 pub fn shut_others_out() {
     let before = umask(Mode::RWXG | Mode::RWXO);
     // Only the first one is the user's.
     let _ = USERS.set(before);
 }
 
-/// Gives this process the user's umask, when the one that started it had another. Called first in `main`.
+/// Restores the user's umask if the parent process used another. Called first in `main`.
 pub fn give_back() {
     let told = std::env::var(VARIABLE).ok().and_then(|text| RawMode::from_str_radix(&text, 8).ok());
     if let Some(mode) = told {
@@ -30,7 +30,7 @@ pub fn give_back() {
     }
 }
 
-/// What a process that runs users' resources has to find in its environment.
+/// The environment variable for a process that runs users' resources.
 #[must_use]
 pub fn users() -> Option<(&'static str, String)> {
     USERS.get().map(|mode| (VARIABLE, format!("{:o}", mode.as_raw_mode())))

@@ -44,7 +44,7 @@ impl Vault {
         encrypt(&key_of(&self.0.borrow().present, resource, key), open)
     }
 
-    /// Decrypts it again. `None`: another resource, key or cluster has encrypted it, or it was changed.
+    /// Decrypts it. `None`: it was encrypted for another resource, key or cluster, or modified.
     #[must_use]
     pub fn unlock(&self, resource: Guid, key: &str, locked: &[u8]) -> Option<Vec<u8>> {
         self.0.borrow().all().find_map(|secret| decrypt(&key_of(secret, resource, key), locked))

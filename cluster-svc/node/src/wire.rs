@@ -23,12 +23,12 @@ use tokio::io::AsyncRead;
 
 use super::secret::Secret;
 
-/// Both sides must speak this version. Raising it means that nodes can not be upgraded one after the other, so it stays: a new message
-/// is appended to its enum, and sent from the functional level on that it belongs to (`cluster_engine::state::functional_level`).
+/// Both sides must use this version. Raising it would prevent rolling upgrades, so a new message is instead appended to
+/// its enum and sent only once the cluster reaches its functional level (`cluster_engine::state::functional_level`).
 pub const VERSION: u32 = 5;
 /// The largest frame between members, in bytes. It has to hold a snapshot of the whole cluster state.
 pub const MAX_FRAME_BYTES: u32 = 64 << 20;
-/// The largest frame before the first [`Frame`], in bytes: nothing longer is read from somebody who has not proved anything.
+/// The largest frame before the first [`Frame`], in bytes. It limits what is read from an unauthenticated peer.
 pub const MAX_FIRST_BYTES: u32 = 64 << 10;
 /// How long a caller waits until its first message is answered.
 pub const FIRST_LIMIT: Duration = Duration::from_secs(5);
@@ -38,7 +38,7 @@ pub const FIRST_LIMIT: Duration = Duration::from_secs(5);
 pub enum First {
     /// A member calls.
     Hello(Hello),
-    /// Somebody wants to become a member.
+    /// A request to join.
     Join {
         name: String,
         /// Where it listens for other nodes.
@@ -61,9 +61,9 @@ pub struct Hello {
     pub incarnation: u64,
     /// Where it listens itself.
     pub address: String,
-    /// Whom it means to call.
+    /// The intended receiver.
     pub to: NodeId,
-    /// The id of its store as a voter.
+    /// Its store's voter id.
     pub voter: VoterId,
     /// The lineage of its store.
     pub lineage: Lineage,
@@ -97,15 +97,15 @@ pub struct Membership {
     pub cluster: Guid,
     /// The id that the newcomer got.
     pub node: NodeId,
-    /// The id of its store as a voter.
+    /// Its store's voter id.
     pub voter: VoterId,
-    /// What election time-outs are drawn from; the same on all nodes.
+    /// Seeds the election timeouts; the same on all nodes.
     pub seed: u64,
     /// The lineage of the cluster.
     pub lineage: Lineage,
     /// Where the members listen.
     pub peers: VecMap<NodeId, String>,
-    /// The secrets that the cluster had before, the newest first: resources may have had things encrypted with them.
+    /// The cluster's previous secrets, newest first. Resources may have data encrypted with them.
     pub former_secrets: Vec<Secret>,
 }
 
@@ -118,7 +118,7 @@ pub enum Frame {
     Gossip(Gossip),
 }
 
-/// What a driver tells about its node.
+/// A driver's report on its node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gossip {
     /// The process of its Cluster service.
@@ -127,7 +127,7 @@ pub struct Gossip {
     pub api_address: String,
     /// Its monitor processes.
     pub monitors: Vec<(MonitorKey, u32)>,
-    /// Where it reaches the others: whoever has lost one finds it there.
+    /// Its addresses for other nodes, to help a peer that has lost one.
     pub reached: VecMap<NodeId, String>,
 }
 
@@ -142,7 +142,7 @@ pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
 /// Waits for one message of at most `limit` bytes. `None` = the other side ended the connection between two frames.
 ///
 /// # Errors
-/// `InvalidData` for what is no message, `UnexpectedEof` inside a frame, or what the socket says.
+/// `InvalidData` for a malformed message, `UnexpectedEof` inside a frame, or a socket error.
 pub async fn read<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin), limit: u32) -> io::Result<Option<T>> {
     Ok(crate::frames::read(from, Frames::up_to(limit)).await?)
 }

@@ -26,13 +26,13 @@ pub struct TypeName {
     pub dll_name: String,
 }
 
-/// What the node's task is told.
+/// Input to the node's task.
 pub enum Input {
     /// A query of the engine.
     Read(Question),
     /// A change that a client of this node wants.
     Submit { command: Command, answer: oneshot::Sender<Result<Answer, NotDone>> },
-    /// Somebody wants to read what is true now: `true` when the state has everything that was done before this question.
+    /// A request for an up-to-date read: `true` when the state includes everything completed before the request.
     CatchUp(oneshot::Sender<bool>),
     /// A snapshot of the state was encoded for the engine.
     Imaged {
@@ -44,7 +44,7 @@ pub enum Input {
     Control { resource: Guid, code: u32, input: Vec<u8>, answer: oneshot::Sender<ControlAnswer> },
     /// ResourceTypeControl.
     TypeControl { of: TypeName, code: u32, input: Vec<u8>, answer: oneshot::Sender<ControlAnswer> },
-    /// Which versions of their libraries resources are open in.
+    /// Queries the library version of each open resource.
     Libraries(oneshot::Sender<VecMap<Guid, LibraryVersion>>),
     /// Reload the library of this name for resources that do not run.
     Renew(String),
@@ -60,15 +60,15 @@ pub enum Input {
         /// Where it listens.
         address: String,
     },
-    /// The engine of another node says something.
+    /// A message from another node's engine.
     Peer { from: NodeId, message: PeerMessage },
-    /// The driver of another node tells about its processes.
+    /// Another node's driver reports on its processes.
     Gossip { from: NodeId, gossip: Gossip },
-    /// Somebody who must know says where a node listens: the lab.
+    /// The lab supplies a node's address.
     Address { node: NodeId, address: String },
     /// Everything that Wine ran for this node is gone.
     WineEnded,
-    /// News of a monitor.
+    /// A monitor event.
     Monitor {
         monitor: Host,
         /// Which process of that key.
@@ -79,6 +79,6 @@ pub enum Input {
     Stop,
     /// Stop the whole cluster, this node with it.
     StopCluster,
-    /// Stop without giving up anything to other nodes first.
+    /// Stop without handing anything over first.
     StopNow,
 }

@@ -25,13 +25,13 @@ const DLL_DIR_VARIABLE: &str = "WOLFDEN_DLL_DIR";
 /// What kind of program a monitor is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// Of this system: the built-in types and libraries of this system.
+    /// Hosts the built-in types and native libraries.
     Native,
     /// A Windows program under Wine.
     Wine,
 }
 
-/// A monitor process: the engine's key, and which of those that serve it.
+/// A monitor process: the engine's key, and which of its processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Host {
     /// As the engine says.
@@ -52,7 +52,7 @@ impl Host {
 /// Why a type cannot be hosted: the Win32 code and words.
 pub type Refused = (u32, String);
 
-/// What hosts Windows DLLs on this node; remembers the files that it has looked at.
+/// Hosts Windows DLLs on this node, and remembers the files it has inspected.
 pub struct Windows {
     executable: PathBuf,
     prefix: PathBuf,
@@ -83,7 +83,7 @@ impl Windows {
         Ok(Kind::Wine)
     }
 
-    /// The DLLs that a DLL loads only when it calls them. Nothing is said about what Wine has where there is no Wine.
+    /// A DLL's delay-loaded imports. Without Wine, nothing is reported about what Wine provides.
     pub fn delayed(&self, dll_name: &str) -> Vec<image::Delayed> {
         let Ok(path) = self.find(dll_name) else { return Vec::new() };
         let half = self.installation().map(|installation| installation.windows_dir).unwrap_or_default();
@@ -134,7 +134,7 @@ impl Windows {
     }
 }
 
-/// A `.dll` that is not one of those built into the monitor, or any path in the words of Windows.
+/// A `.dll` that is not built into the monitor, or any Windows-style path.
 pub fn is_windows_dll(dll_name: &str) -> bool {
     let is_built_in = [clusres::DLL_NAME, clusres::SECOND_DLL_NAME, clusres::SIMULATED_DLL_NAME]
         .iter()

@@ -68,7 +68,7 @@ impl CommandWorld {
         Ok(world)
     }
 
-    /// The command that becomes a monitor of this world; what tells it whom to connect to is still missing.
+    /// The command that starts a monitor in this session, without its connection settings.
     pub fn monitor(&self) -> Command {
         let mut command = Command::new(&self.executable);
         command.args([launch::WORD, "monitor"]).envs(self.environment.iter().map(|(name, value)| (name, value)));

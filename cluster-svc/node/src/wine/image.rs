@@ -52,7 +52,7 @@ const LIBRARY_DIRS: &[&str] = &[
 pub struct Delayed {
     /// As it is written in the image.
     pub dll: String,
-    /// What goes wrong when it is called; `None`: nothing that can be seen from here.
+    /// What fails when it is called; `None`: no detectable problem.
     pub warning: Option<String>,
 }
 

@@ -20,7 +20,7 @@ use super::installation::{self, Installation, RESMON, WINDOWS_DIR_VARIABLE, WINE
 use super::prefix;
 use crate::own_executable;
 
-/// The word that means these programs, as the first argument of the executable.
+/// The first command-line argument that selects these programs.
 pub const WORD: &str = "wine";
 
 /// Environment variable: the prefix of the node.
