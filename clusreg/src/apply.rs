@@ -15,7 +15,7 @@ use crate::name;
 use crate::time::FileTime;
 use crate::value::{Value, ValueType};
 
-/// One thing a batch did, for watches and logs. In the order in which it was done.
+/// One change made by a batch, for watches and logs. Listed in execution order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     /// The key, from the root, each name as it was created.
@@ -41,7 +41,7 @@ pub enum ChangeKind {
 }
 
 impl Hive {
-    /// Carries out a batch, all of it or nothing, and returns what changed.
+    /// Applies a batch atomically and returns the changes.
     ///
     /// Called by the replicated state machine for each committed batch, and by anyone who owns a hive. `at` becomes the
     /// last write time of every key that is touched. On an error the hive is exactly as it was; the error names the

@@ -11,7 +11,7 @@ use crate::value::Value;
 
 /// A list of commands relative to one key, to be given to [`crate::Hive::apply`].
 ///
-/// Build one with [`Batch::at`] and the methods named after the commands, in the order in which they shall run.
+/// Build one with [`Batch::at`] and the methods named after the commands, in execution order.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Batch {
     /// The key that key names in the commands are relative to; `""` is the root. It must exist.
@@ -37,52 +37,52 @@ pub enum Command {
         name: String,
         value: Value,
     },
-    /// Deletes a value of the current key; one that is missing is fine.
+    /// Deletes a value of the current key, if it exists.
     DeleteValue { name: String },
     /// Deletes one key. It must exist (2) and have no subkeys (5). Then there is no current key.
     DeleteKey {
         /// The key, relative to the base.
         path: String,
     },
-    /// Deletes a key and all below it; one that is missing is fine. Then there is no current key.
+    /// Deletes a key and its subtree, if it exists. Then there is no current key.
     DeleteTree {
         /// The key, relative to the base.
         path: String,
     },
-    /// Goes on only if the key exists.
+    /// Requires that the key exists.
     KeyExists {
         /// The key, relative to the base.
         path: String,
     },
-    /// Goes on only if the key does not exist.
+    /// Requires that the key does not exist.
     KeyNotExists {
         /// The key, relative to the base.
         path: String,
     },
-    /// Goes on only if the current key has the value.
+    /// Requires that the current key has the value.
     ValueExists { name: String },
-    /// Goes on only if the current key does not have the value.
+    /// Requires that the current key does not have the value.
     ValueNotExists { name: String },
-    /// Goes on only if the value is there, of the same type and with the same bytes.
+    /// Requires that the value exists with the same type and bytes.
     ValueEqual {
         name: String,
         /// What it is compared with.
         value: Value,
     },
-    /// Goes on only if [`Command::ValueEqual`] would not: also when the value is missing.
+    /// The negation of [`Command::ValueEqual`]; also holds if the value is missing.
     ValueNotEqual {
         name: String,
         /// What it is compared with.
         value: Value,
     },
-    /// Goes on only if the value is there, of the same type, and greater: numbers as numbers, the rest by its bytes
-    /// (strings by their UTF-16 units, case counts).
+    /// Requires that the value exists, has the same type and is greater. Numbers compare numerically, strings by UTF-16
+    /// unit (case-sensitive), the rest bytewise.
     ValueGreater {
         name: String,
         /// What it is compared with.
         value: Value,
     },
-    /// Goes on only if the value is there, of the same type, and less.
+    /// Requires that the value exists, has the same type and is less.
     ValueLess {
         name: String,
         /// What it is compared with.
@@ -90,13 +90,13 @@ pub enum Command {
     },
 }
 
-/// What a condition on a value expects; part of the refusal when it is not so.
+/// What a value condition expects; included in the refusal if it fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Comparison {
     Exists,
     NotExists,
     Equal,
-    /// That it differs from the given one, or is missing.
+    /// The value differs or is missing.
     NotEqual,
     Greater,
     Less,
@@ -116,8 +116,8 @@ impl std::fmt::Display for Comparison {
 }
 
 impl Command {
-    /// The number of the command in `CLUSTER_REG_COMMAND`. [`Command::DeleteTree`] has the number of DELETE_KEY, as
-    /// which it came in and which it is reported as.
+    /// The command's `CLUSTER_REG_COMMAND` number. [`Command::DeleteTree`] is received and reported as DELETE_KEY, so
+    /// it has that number.
     pub fn number(&self) -> u32 {
         match self {
             Command::SetValue { .. } => 1,

@@ -6,15 +6,15 @@
 use crate::hive::{Hive, Node};
 use crate::name;
 
-/// One key that differs between an older and a newer hive. The path has the names of the hive the key is in.
+/// One key that differs between an older and a newer hive. The path is spelled as in the key's hive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Difference {
-    /// The key is new, or its name, values or last write time differ. Its subkeys are listed on their own.
+    /// The key is new, or its name, values or last write time differ. Its subkeys are listed separately.
     Put {
         /// The path in the newer hive.
         path: String,
     },
-    /// The key is not in the newer hive. Its subkeys are listed on their own.
+    /// The key is not in the newer hive. Its subkeys are listed separately.
     Removed {
         /// The path in the older hive.
         path: String,
@@ -22,7 +22,7 @@ pub enum Difference {
 }
 
 impl Hive {
-    /// What has to be done to this hive to get `newer`, key by key, each key before its subkeys.
+    /// The per-key changes that turn this hive into `newer`, parents before subkeys.
     pub fn diff(&self, newer: &Hive) -> Vec<Difference> {
         let mut differences = Vec::new();
         compare(&self.root, &newer.root, String::new(), &mut differences);

@@ -24,7 +24,7 @@ pub enum Error {
     BadKeyName {
         /// The whole path, shortened.
         path: String,
-        /// The name in it that is at fault.
+        /// The invalid name in it.
         name: String,
     },
     /// A key name is longer than [`limits::KEY_NAME_CHARS`].
@@ -110,7 +110,7 @@ pub enum Error {
         /// How many direct subkeys it has.
         subkeys: usize,
     },
-    /// A batch asks to delete the very key it works on.
+    /// A batch tries to delete its own base key.
     #[error(
         "a batch cannot delete the key it is relative to (\"{base}\"); base the batch on the parent and name the key"
     )]
@@ -138,7 +138,7 @@ pub enum Error {
         /// What should have been true.
         expected: Comparison,
     },
-    /// A watch asks for no kind of change of the registry.
+    /// A watch's filter selects no registry changes.
     #[error("the filter {filter:#x} has none of the registry bits; use NAME 0x10, VALUE 0x40 or SUBTREE 0x80")]
     EmptyFilter {
         /// The filter as given.
@@ -147,12 +147,12 @@ pub enum Error {
     /// There are [`limits::WATCHES`] watches already.
     #[error("there are {} watches already; close the ones that are no longer needed", limits::WATCHES)]
     TooManyWatches,
-    /// A text does not stand for a value of the type asked for.
+    /// The text is not a valid value of the requested type.
     #[error("\"{text}\" is no {kind}; {remedy}")]
     BadText {
         /// The text, shortened.
         text: String,
-        /// The type as people write it, `REG_DWORD`.
+        /// The type name, such as `REG_DWORD`.
         kind: String,
         /// What to write instead.
         remedy: &'static str,

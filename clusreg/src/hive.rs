@@ -90,7 +90,7 @@ impl Hive {
         self.node(path).is_some()
     }
 
-    /// The values of the key at `path`: for those who want several of them. There is none when there is no such key.
+    /// The values of the key at `path`, for multiple lookups. Empty if the key does not exist.
     pub fn values(&self, path: &str) -> Values<'_> {
         Values(self.node(path))
     }
@@ -100,17 +100,17 @@ impl Hive {
         self.values(path).value(name)
     }
 
-    /// The number of a DWORD value; `None` when it is missing or something else.
+    /// A DWORD value; `None` if it is missing or of another type.
     pub fn dword(&self, path: &str, name: &str) -> Option<u32> {
         self.values(path).dword(name)
     }
 
-    /// The text of a string value; `None` when it is missing or something else.
+    /// A string value; `None` if it is missing or of another type.
     pub fn sz(&self, path: &str, name: &str) -> Option<String> {
         self.values(path).sz(name)
     }
 
-    /// The strings of a list value; `None` when it is missing or something else.
+    /// A list value; `None` if it is missing or of another type.
     pub fn multi_sz(&self, path: &str, name: &str) -> Option<Vec<String>> {
         self.values(path).multi_sz(name)
     }

@@ -5,39 +5,39 @@ use crate::name;
 use crate::time::FileTime;
 use crate::value::Value;
 
-/// A key of a [`crate::Hive`], for reading. It borrows the hive, so nothing changes while it is looked at.
+/// A read-only view of a key in a [`crate::Hive`]. It borrows the hive, so the key cannot change.
 #[derive(Debug, Clone)]
 pub struct Key<'a> {
     node: &'a Node,
     path: String,
 }
 
-/// The values of a key that may not be there.
+/// The values of a key that may not exist.
 #[derive(Debug, Clone, Copy)]
 pub struct Values<'a>(pub(crate) Option<&'a Node>);
 
 impl<'a> Values<'a> {
-    /// The value called `name`, in any case; the empty name is the default value.
+    /// The value called `name`, ignoring case; the empty name is the default value.
     pub fn value(self, name: &str) -> Option<&'a Value> {
         self.0?.value(name)
     }
 
-    /// The number of a DWORD value; `None` when it is missing or something else.
+    /// A DWORD value; `None` if it is missing or of another type.
     pub fn dword(self, name: &str) -> Option<u32> {
         self.value(name)?.as_dword()
     }
 
-    /// The text of a string value; `None` when it is missing or something else.
+    /// A string value; `None` if it is missing or of another type.
     pub fn sz(self, name: &str) -> Option<String> {
         self.value(name)?.as_sz()
     }
 
-    /// The strings of a list value; `None` when it is missing or something else.
+    /// A list value; `None` if it is missing or of another type.
     pub fn multi_sz(self, name: &str) -> Option<Vec<String>> {
         self.value(name)?.as_multi_sz()
     }
 
-    /// The values that are different in a later version of the key, by name: what each is now, or `None` when it is gone.
+    /// The values that differ in a later version of the key: each name with its new value, or `None` if deleted.
     pub fn diff(self, newer: Values<'a>) -> Vec<(&'a str, Option<&'a Value>)> {
         let pairs = match (self.0, newer.0) {
             (Some(old), Some(new)) => old.values.diff(&new.values),
@@ -55,19 +55,19 @@ impl<'a> Values<'a> {
     }
 }
 
-/// The figures about a key that `ClusterRegQueryInfoKey` returns (reference 06.3). Lengths are in characters (UTF-16
-/// units) without the NUL, sizes in bytes. There is no security descriptor, so its size is not here.
+/// The key statistics that `ClusterRegQueryInfoKey` returns (reference 06.3). Lengths are in characters (UTF-16 units)
+/// without the NUL, sizes in bytes. There is no security descriptor, so its size is not here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct KeyInfo {
     /// Number of direct subkeys.
     pub subkeys: usize,
-    /// Length of the longest name of a subkey.
+    /// Length of the longest subkey name.
     pub max_subkey_chars: usize,
     /// Number of values.
     pub values: usize,
-    /// Length of the longest name of a value.
+    /// Length of the longest value name.
     pub max_value_name_chars: usize,
-    /// Size of the largest data of a value.
+    /// Size of the largest value's data.
     pub max_value_bytes: usize,
     /// When a value of the key, or the list of its subkeys, was last changed.
     pub last_write: FileTime,
@@ -93,12 +93,12 @@ impl<'a> Key<'a> {
         self.node.last_write
     }
 
-    /// The value called `name`, in any case; the empty name is the default value.
+    /// The value called `name`, ignoring case; the empty name is the default value.
     pub fn value(&self, name: &str) -> Option<&'a Value> {
         self.node.value(name)
     }
 
-    /// Its values for those who look for them by name and type.
+    /// Its values, for lookup by name and type.
     pub fn values_by_name(&self) -> Values<'a> {
         Values(Some(self.node))
     }
@@ -122,7 +122,7 @@ impl<'a> Key<'a> {
         })
     }
 
-    /// The figures about this key.
+    /// This key's statistics.
     pub fn info(&self) -> KeyInfo {
         let node = self.node;
         KeyInfo {

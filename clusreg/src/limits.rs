@@ -17,20 +17,20 @@ pub const PATH_CHARS: usize = 900;
 /// Longest name of a value, in characters (*Windows*: 16,383).
 pub const VALUE_NAME_CHARS: usize = 16_383;
 
-/// Largest data of one value, in bytes (*Windows* advises 1 MiB at most).
+/// Maximum value data size, in bytes (*Windows* advises 1 MiB at most).
 pub const VALUE_BYTES: usize = 1 << 20;
 
 /// Largest hive, in bytes as [`crate::Hive::bytes`] counts them (names, data and the costs below).
 pub const HIVE_BYTES: usize = 16 << 20;
 
-/// What a key costs beside its name when the size of a hive is counted, in bytes.
+/// Overhead per key, in bytes, counted towards the hive size in addition to its name.
 pub const KEY_COST: usize = 128;
 
-/// What a value costs beside its name and data when the size of a hive is counted, in bytes.
+/// Overhead per value, in bytes, counted towards the hive size in addition to its name and data.
 pub const VALUE_COST: usize = 64;
 
-/// Most commands in one batch: enough to write a full hive of the smallest possible values in one batch, which is
-/// what the import of an export file does.
+/// Maximum commands per batch: enough to write a full hive of the smallest possible values in one batch, as importing
+/// an export file does.
 pub const BATCH_COMMANDS: usize = HIVE_BYTES / VALUE_COST;
 
 /// Largest batch, in bytes of names and data: a full hive and as much again for the names of keys in every command.
@@ -39,5 +39,5 @@ pub const BATCH_BYTES: usize = 2 * HIVE_BYTES;
 /// Longest `.reg` text that is imported, in bytes. Binary data takes about three characters a byte in that form.
 pub const REG_TEXT_BYTES: usize = 8 * HIVE_BYTES;
 
-/// Most watches registered at a time in one [`crate::Watches`].
+/// Maximum number of watches in one [`crate::Watches`].
 pub const WATCHES: usize = 65_536;

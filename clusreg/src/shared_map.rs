@@ -16,7 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// The most entries of a chunk; one with more is split.
 const CHUNK: usize = 32;
 
-/// An ordered map that costs nothing to copy.
+/// An ordered map that is cheap to copy.
 pub struct SharedMap<K, V> {
     /// None of them is empty.
     chunks: Arc<Vec<Chunk<K, V>>>,
@@ -116,13 +116,13 @@ impl<K, V> SharedMap<K, V> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// Is this a copy in which nothing was changed since?
+    /// Whether this is an unmodified copy.
     #[must_use]
     pub fn is_copy_of(&self, other: &SharedMap<K, V>) -> bool {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 
-    /// The values that a later copy does not share with this one, in order: the old one and the new one, of which one may be missing.
+    /// The values that a later copy does not share with this one, in order, as (old, new) pairs; either may be missing.
     /// Shared chunks are skipped.
     #[must_use]
     pub fn diff<'a>(&'a self, newer: &'a SharedMap<K, V>) -> Vec<(Option<&'a V>, Option<&'a V>)>
@@ -190,7 +190,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         self.get_mut(&key).expect("it is there by now")
     }
 
-    /// Takes a value out.
+    /// Removes a value.
     pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
@@ -204,7 +204,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         Some(Arc::unwrap_or_clone(value))
     }
 
-    /// All values, to change them.
+    /// All values, mutably.
     pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
         self.choose_mut(|_| true)
     }

@@ -16,11 +16,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub use set::VecSet;
 
-/// Values in the order of their keys.
+/// A map sorted by key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct VecMap<K, V>(Vec<(K, V)>);
 
-/// A key, and where it is or belongs.
+/// A key's occupied or vacant slot.
 pub struct Entry<'a, K, V> {
     map: &'a mut VecMap<K, V>,
     key: K,
@@ -40,7 +40,7 @@ impl<K, V> VecMap<K, V> {
         self.0.len()
     }
 
-    /// Has it no key?
+    /// True if empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -81,12 +81,12 @@ impl<K, V> VecMap<K, V> {
         self.0.into_iter().map(|(_, value)| value)
     }
 
-    /// Takes the entry with the least key out.
+    /// Removes the entry with the smallest key.
     pub fn pop_first(&mut self) -> Option<(K, V)> {
         (!self.is_empty()).then(|| self.0.remove(0))
     }
 
-    /// Removes the entries that are not wanted.
+    /// Keeps only the matching entries.
     pub fn retain(&mut self, mut is_wanted: impl FnMut(&K, &mut V) -> bool) {
         self.0.retain_mut(|(key, value)| is_wanted(key, value));
     }
@@ -146,7 +146,7 @@ impl<K: Ord, V> VecMap<K, V> {
         Some(self.0.remove(self.find(key).ok()?).1)
     }
 
-    /// For a value that is made when it is missing.
+    /// The entry for a key, to insert if missing.
     pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
         Entry { found: self.find(&key), map: self, key }
     }
@@ -158,7 +158,7 @@ impl<K: Ord, V> VecMap<K, V> {
         rest[..rest.partition_point(|(key, _)| keys.contains(key))].iter().map(|(key, value)| (key, value))
     }
 
-    /// Takes this key and all later ones out.
+    /// Splits off this key and all later ones.
     #[must_use]
     pub fn split_off(&mut self, key: &K) -> Self {
         let (Ok(at) | Err(at)) = self.find(key);
@@ -173,7 +173,7 @@ impl<K: Ord, V> VecMap<K, V> {
 }
 
 impl<'a, K, V> Entry<'a, K, V> {
-    /// The value that is there, or else a new one.
+    /// The existing value, or else a new one.
     pub fn or_insert_with(self, make: impl FnOnce() -> V) -> &'a mut V {
         let (Ok(at) | Err(at)) = self.found;
         if self.found.is_err() {
@@ -182,12 +182,12 @@ impl<'a, K, V> Entry<'a, K, V> {
         &mut self.map.0[at].1
     }
 
-    /// The value that is there, or else this one.
+    /// The existing value, or else this one.
     pub fn or_insert(self, value: V) -> &'a mut V {
         self.or_insert_with(|| value)
     }
 
-    /// The value that is there, or else the default.
+    /// The existing value, or else the default.
     pub fn or_default(self) -> &'a mut V
     where
         V: Default,

@@ -95,7 +95,7 @@ impl Value {
         Some(String::from_utf16_lossy(units.split(|unit| *unit == 0).next().unwrap_or_default()))
     }
 
-    /// The number of a DWORD of four bytes, of either byte order.
+    /// The value of a four-byte DWORD, in either byte order.
     pub fn as_dword(&self) -> Option<u32> {
         let bytes: [u8; 4] = self.data.as_slice().try_into().ok()?;
         match self.kind {
@@ -105,7 +105,7 @@ impl Value {
         }
     }
 
-    /// The number of a QWORD of eight bytes.
+    /// The value of an eight-byte QWORD.
     pub fn as_qword(&self) -> Option<u64> {
         let bytes: [u8; 8] = self.data.as_slice().try_into().ok()?;
         (self.kind == ValueType::QWORD).then(|| u64::from_le_bytes(bytes))

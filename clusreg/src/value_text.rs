@@ -60,8 +60,8 @@ impl Value {
     /// Reads a value of the type `kind` from one line of text.
     ///
     /// Strings are taken as they are; numbers are decimal or `0x` and hexadecimal; a list has one string per line or,
-    /// on a single line, strings separated by `;`; everything else is bytes in hexadecimal, which blanks, commas and
-    /// line ends may separate. Refuses what does not fit the type with a message that says what would.
+    /// on a single line, strings separated by `;`; everything else is bytes in hexadecimal, optionally separated by
+    /// spaces, commas or newlines. If the text is invalid, the error gives the expected form.
     pub fn parse(kind: ValueType, text: &str) -> Result<Value, Error> {
         let refuse = |remedy| Error::BadText { text: shorten(text), kind: kind.to_string(), remedy };
         let value = match kind {

@@ -22,11 +22,11 @@ pub const NAME: u32 = 0x10;
 pub const ATTRIBUTES: u32 = 0x20;
 /// A value was set or deleted (`CLUSTER_CHANGE_REGISTRY_VALUE`).
 pub const VALUE: u32 = 0x40;
-/// The other bits count for the keys below too (`CLUSTER_CHANGE_REGISTRY_SUBTREE`). Without any other bit: tell about
-/// every change in the tree, and report it as this bit.
+/// Applies the other bits to the whole subtree (`CLUSTER_CHANGE_REGISTRY_SUBTREE`). On its own, it matches every change
+/// in the tree and reports it as this bit.
 pub const SUBTREE: u32 = 0x80;
 
-/// Names one watch for as long as it is registered. Numbers are not used again.
+/// Identifies a watch while it is registered. Ids are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct WatchId(pub u64);
@@ -71,7 +71,7 @@ impl Watches {
         Ok(id)
     }
 
-    /// Ends a watch. Returns false when there is none of that number.
+    /// Removes a watch. Returns false if the id is unknown.
     pub fn unregister(&mut self, id: WatchId) -> bool {
         self.watches.remove(&id).is_some()
     }
@@ -81,16 +81,16 @@ impl Watches {
         self.watches.len()
     }
 
-    /// True without any watch.
+    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.watches.is_empty()
     }
 
-    /// Who is to be told what about these changes: the watch, the one filter bit that the event reports, and the key
-    /// that changed, relative to the watched one (`""` is the watched key itself).
+    /// The notifications for these changes: the watch, the one filter bit that the event reports, and the key that
+    /// changed, relative to the watched one (`""` is the watched key itself).
     ///
-    /// In the order of the changes, then of the watches. A watch without subtree hears of the values of its key, of
-    /// its direct subkeys coming and going, and of the key itself being created or deleted.
+    /// Ordered by change, then by watch. A non-subtree watch sees changes to its key's values, and the creation or
+    /// deletion of the key and its direct subkeys.
     pub fn matching(&self, changes: &[Change]) -> Vec<(WatchId, u32, String)> {
         let mut events = Vec::new();
         if self.watches.is_empty() {

@@ -27,8 +27,8 @@ const START_LIMIT: Duration = Duration::from_secs(10);
 const ABANDON_LIMIT: Duration = Duration::from_secs(1);
 /// How often a start that takes long looks whether it should go on.
 const START_LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// The longest piece of one line of output that is passed on, in bytes; longer lines arrive in several pieces.
-/// An entry of the cluster log has room for 500 characters (reference 01.5).
+/// The maximum length of a forwarded output line, in bytes; longer lines are split. A cluster log entry holds 500
+/// characters (reference 01.5).
 pub const LINE_LIMIT: usize = 400;
 /// The monitor's own secret, which is no business of an application.
 const TOKEN_VARIABLE: &str = "WOLFDEN_MONITOR_TOKEN";
@@ -50,11 +50,11 @@ pub struct Launch {
     pub pid_file: PathBuf,
     /// The program and its arguments.
     pub command: Vec<String>,
-    /// What the program leaves running when it ends goes on, until it is stopped or the [`Application`] is dropped.
+    /// Processes that outlive the program keep running until stopped or until the [`Application`] is dropped.
     pub keeps_rest: bool,
-    /// What leaves the program's process group is not its own: it goes on, and nobody ends it.
+    /// Processes that leave the program's process group are left running and never killed.
     pub spares_daemons: bool,
-    /// Where it starts; `None` = where the monitor is.
+    /// Working directory; `None` uses the monitor's.
     pub directory: Option<PathBuf>,
     /// Set on top of the monitor's own environment.
     pub environment: BTreeMap<String, String>,
@@ -107,12 +107,12 @@ pub struct Application {
 }
 
 impl Application {
-    /// Starts the program and waits until it exists; `go_on` is asked a few times per second meanwhile. `on_line` gets each line of its output, on a thread of its own;
-    /// `on_end` is called once when it has ended, however that came, on another.
+    /// Starts the program and waits until it exists, polling `go_on` a few times per second. `on_line` gets each output
+    /// line on its own thread; `on_end` is called once, on another, when the program ends for any reason.
     ///
     /// # Errors
-    /// The Win32 code nearest to the reason why the program or its guard cannot be started, with the system's own words;
-    /// 995 when `go_on` said no.
+    /// The closest Win32 code, with the system's message, if the program or its guard cannot start; 995 if `go_on`
+    /// returns false.
     pub fn start(
         launch: &Launch,
         go_on: impl Fn() -> bool,
@@ -198,18 +198,18 @@ impl Application {
         }
     }
 
-    /// Asks the program to end, or what it has left: SIGTERM to its process group.
+    /// Sends SIGTERM to the program's process group, including leftover processes.
     pub fn stop(&self) {
         self.shared.order("stop\n");
     }
 
-    /// Ends the program and everything that it has started at once: SIGKILL.
+    /// Kills the program and everything it started with SIGKILL.
     pub fn kill(&self) {
         self.shared.order("kill\n");
     }
 
-    /// Kills the program and waits until nothing of it is left, at most `limit`. A guard that does not answer within half of
-    /// it is passed over: the group is killed from here. Answers whether all is gone.
+    /// Kills the program and waits up to `limit` for all its processes to exit. If the guard does not respond in half
+    /// that time, the group is killed directly. Returns whether all have exited.
     pub fn kill_and_wait(&self, limit: Duration) -> bool {
         self.kill();
         if self.wait_for_rest(limit / 2) {
@@ -219,7 +219,7 @@ impl Application {
         self.wait_for_rest(limit / 2)
     }
 
-    /// Waits at most `limit` for the end of the program.
+    /// Waits up to `limit` for the program to exit.
     pub fn wait(&self, limit: Duration) -> Option<Ending> {
         match self.wait_while(limit, |phase| !matches!(phase, Phase::Left(_) | Phase::Ended(_))) {
             Phase::Left(ending) | Phase::Ended(ending) => Some(ending),
@@ -227,7 +227,7 @@ impl Application {
         }
     }
 
-    /// Waits at most `limit` until nothing is left of the program and of what it has started.
+    /// Waits up to `limit` for the program and everything it started to exit.
     pub fn wait_for_rest(&self, limit: Duration) -> bool {
         matches!(self.wait_while(limit, |phase| !matches!(phase, Phase::Ended(_))), Phase::Ended(_))
     }
@@ -238,7 +238,7 @@ impl Application {
         waited.unwrap_or_else(PoisonError::into_inner).0.clone()
     }
 
-    /// Whether the program has ended and something that it has started has not.
+    /// Whether the program has exited but left processes running.
     pub fn has_left(&self) -> bool {
         matches!(*self.shared.phase(), Phase::Left(_))
     }
@@ -248,7 +248,7 @@ impl Application {
         matches!(*self.shared.phase(), Phase::Running(_))
     }
 
-    /// The number of the process group, which is also that of the program's first process, while it runs.
+    /// The process group id, which is also the id of the program's first process, while it runs.
     pub fn process_group(&self) -> Option<i32> {
         match *self.shared.phase() {
             Phase::Running(group) => Some(group.as_raw_nonzero().get()),

@@ -17,7 +17,7 @@ use crate::place;
 use crate::private;
 use crate::shared_folder::{self, Unusable};
 
-/// While this file lies in the run directory of a node, the node reaches no disk and no share.
+/// While this file is in a node's run directory, the node cannot reach any disk or share.
 pub const CUT_FILE: &str = "storage.cut";
 
 /// The path from one node to shared storage; it can be cut to inject a fault.
@@ -54,7 +54,7 @@ impl StoragePath {
     /// Cuts or restores the path. Idempotent.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// File system errors.
     pub fn set_cut(&self, cut: bool) -> io::Result<()> {
         if cut {
             return private::write(&self.marker, "the storage path of this node is cut\n");
@@ -66,11 +66,11 @@ impl StoragePath {
     }
 }
 
-/// The folder that is a Physical Disk: `DiskPath`, relative to `<shared_dir>/disks`; else one named by the signature, which
-/// is `Signature`, else `DiskSignature`. A relative folder is made when it is missing, an absolute one has to exist.
+/// The folder backing a Physical Disk: `DiskPath`, relative to `<shared_dir>/disks`, or else one named after
+/// `Signature` or, failing that, `DiskSignature`. A relative folder is created if missing; an absolute one must exist.
 ///
 /// # Errors
-/// 2 when nothing is set, 87 when the path leads out of the shared directory, those of the file system.
+/// 2 if nothing is set, 87 if the path escapes the shared directory, or a file system error.
 pub fn disk_folder(
     shared_dir: &Path,
     disk_path: &str,
@@ -97,11 +97,11 @@ pub fn disk_folder(
     })
 }
 
-/// The folder of one cluster's File Share Witness on its share: `<SharePath>/<id of the resource>`. It is made when it is
+/// The folder of one cluster's File Share Witness on its share: `<SharePath>/<id of the resource>`. It is created if
 /// missing; a share with an absolute path has to exist.
 ///
 /// # Errors
-/// 53 when the share cannot be used, those of the file system.
+/// 53 if the share is unusable, or a file system error.
 pub fn share_folder(shared_dir: &Path, share_path: &str, resource_id: &str) -> Result<PathBuf, Failure> {
     let folder = shared_folder::open(shared_dir, share_path).map_err(|unusable| {
         let text = format!(

@@ -158,8 +158,8 @@ pub(crate) fn name_of(shared_dir: &Path, signature: u32) -> String {
     name.unwrap_or_else(|| format!("{signature:08x}"))
 }
 
-/// The disks of the cluster that are not among the used ones, as a value list: the answer to
-/// CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS, or to its longer form. A Physical Disk with such a signature is that disk.
+/// The cluster's unused disks as a value list: the output of CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS or its
+/// longer form. A Physical Disk selects one by its signature.
 #[must_use]
 pub fn free_disks(shared_dir: &Path, used: &[PathBuf], is_long: bool) -> Vec<u8> {
     let free = all_disks(shared_dir).into_iter().filter(|folder| !used.contains(folder));

@@ -31,11 +31,11 @@ fn put(path: &Path, content: &[u8], sync: impl FnOnce(&File) -> io::Result<()>) 
     fs::rename(&temporary, path).inspect_err(|_| drop(fs::remove_file(&temporary)))
 }
 
-/// Publishes `content` as `path` unless that name exists already: `Ok(false)` then. Readers see all of it or nothing, and
-/// it is durable when this returns. Of several that publish the same name one succeeds, whenever they wake up.
+/// Atomically publishes `content` as `path`, or returns `Ok(false)` if it exists. The file is durable on return. Of
+/// several callers publishing the same name, one succeeds, regardless of timing.
 ///
 /// # Errors
-/// Those of the file system; the name is not taken then, or it is not certain that it is durable.
+/// File system errors; the file was then either not published or may not be durable.
 pub fn publish_new(path: &Path, content: &[u8]) -> io::Result<bool> {
     let temporary = write_temporary(path, content, File::sync_all)?;
     let linked = fs::hard_link(&temporary, path);

@@ -27,7 +27,7 @@ pub struct GenericService {
     program: Program,
 }
 
-/// Whether a Generic Service with this `ServiceName` is one of Windows. One without a name is none yet.
+/// Whether a Generic Service with this `ServiceName` is a Windows service. False if it has no name yet.
 #[must_use]
 pub fn is_on_windows(shared_dir: &Path, service_name: &str) -> bool {
     !service_name.is_empty() && services::find(shared_dir, service_name).is_none()

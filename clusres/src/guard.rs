@@ -37,13 +37,13 @@ use crate::birth;
 
 mod rest;
 
-/// The exit code of a guard that was called in a wrong way.
+/// A guard's exit code for a usage error.
 pub const EXIT_USAGE: i32 = 64;
-/// The exit code of a guard that could not start the program (as a shell has it).
+/// The exit code of a guard that could not start the program (as in a shell).
 pub const EXIT_NOT_STARTED: i32 = 126;
 
-/// Runs a guard until its application has ended; the result is the exit code of the process: that of the application,
-/// or 128 + the signal that ended it. `arguments` are those after the word `guard`.
+/// Runs a guard until its application exits. Returns the application's exit code, or 128 + the signal that ended it.
+/// `arguments` are those after `guard`.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
     let order = match Order::parse(arguments) {
         Ok(order) => order,

@@ -29,7 +29,7 @@ fn listing() -> String {
     String::from_utf8_lossy(&output.unwrap_or_default()).into_owned()
 }
 
-/// How long the subnet is in which this computer has that address; `None` when it has no such address.
+/// The subnet prefix length of a local address; `None` if this computer does not have it.
 #[must_use]
 pub fn subnet_length(address: IpAddr) -> Option<u32> {
     length_in(&listing(), address)

@@ -21,14 +21,14 @@ use crate::device::StoragePath;
 pub const SHARED_DIR_VARIABLE: &str = "WOLFDEN_SHARED_DIR";
 /// Environment variable: the name of this node.
 pub const NODE_VARIABLE: &str = "WOLFDEN_NODE";
-/// Environment variable: the directory of this node alone.
+/// Environment variable: this node's own directory.
 pub const RUN_DIR_VARIABLE: &str = "WOLFDEN_RUN_DIR";
 /// Environment variable: where the Cluster service of this node is, with a port.
 const SERVICE_VARIABLE: &str = "CLUSTER_ENDPOINT";
 /// Environment variable: the executable that understands `guard ...` (see [`crate::guard`]).
 pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
 
-/// The surroundings of a resource.
+/// A resource's environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Surroundings {
     pub node: String,
@@ -47,11 +47,11 @@ thread_local! {
     static OPENING: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Says for the whole process where it is. Called by the monitor once, when the Cluster service has told it its node
-/// and directories. A second call that says something else is refused, because instances keep the first.
+/// Sets the process-wide environment. The monitor calls this once, after receiving its node and directories from the
+/// Cluster service. A conflicting second call is refused, because instances keep the first.
 ///
 /// # Errors
-/// 5023 when the process is settled elsewhere already.
+/// 5023 if a different environment is already set.
 pub fn settle(place: Surroundings) -> Result<(), Failure> {
     let settled = SETTLED.get_or_init(|| place.clone());
     if *settled == place {
@@ -64,7 +64,7 @@ pub fn settle(place: Surroundings) -> Result<(), Failure> {
     }
 }
 
-/// Runs `work` with `place` as the surroundings of every resource that is opened on this thread meanwhile.
+/// Runs `work` with `place` as the environment of every resource that is opened on this thread meanwhile.
 pub fn within<T>(place: &Surroundings, work: impl FnOnce() -> T) -> T {
     struct Leave;
     impl Drop for Leave {
@@ -77,9 +77,9 @@ pub fn within<T>(place: &Surroundings, work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// Runs `open` with `id` as the id of the resource that it opens. The monitor calls this around Open of a built-in type,
-/// because the interface of resource libraries hands over only a name; without it, dependencies on resources whose
-/// claims have to be found (addresses, network names) are recognised by name alone.
+/// Runs `open` with `id` as the id of the resource that it opens. The monitor calls this around Open of a built-in
+/// type, because the resource library interface passes only a name; without it, dependencies on resources whose claims
+/// have to be found (addresses, network names) are recognised by name alone.
 pub fn opening<T>(id: &str, open: impl FnOnce() -> T) -> T {
     struct Restore(String);
     impl Drop for Restore {
@@ -96,7 +96,7 @@ pub(crate) fn opened_id() -> String {
     OPENING.with_borrow(Clone::clone)
 }
 
-/// The surroundings of the resource that is being opened: what [`within`] says, else [`settle`], else the environment.
+/// The environment of the resource being opened: from [`within`], else [`settle`], else environment variables.
 ///
 /// # Errors
 /// 5023 with the name of the variable that is missing.

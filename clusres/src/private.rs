@@ -13,22 +13,21 @@ const FILE_MODE: u32 = 0o600;
 /// The rights of everybody else.
 const OTHERS: u32 = 0o077;
 
-/// Makes a folder, and those above it that are missing, that only this user can enter. One that is there already is shut to
-/// others.
+/// Creates a folder and any missing parents, accessible only to this user. An existing folder is made private.
 ///
 /// # Errors
-/// When the folder belongs to another user, who could put anything into it, and those of the file system.
+/// File system errors, or the folder belongs to another user, who could put anything in it.
 pub fn folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(path)?;
     shut(path)
 }
 
-/// For a folder that a person has named and that may be anybody's: one that is missing is made private, an empty one of this
-/// user is shut to others. One that holds something keeps its rights, because others may have business there; what a cluster
-/// makes in it is private by itself.
+/// Prepares a user-specified folder, which anyone may own. It is made private if missing, or if empty and owned by this
+/// user. A non-empty one keeps its permissions, because others may use it; what a cluster creates inside is private
+/// anyway.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn named_folder(path: &Path) -> io::Result<()> {
     let is_kept = match fs::read_dir(path) {
         Ok(mut entries) => entries.next().is_some() || fs::metadata(path)?.uid() != own_number(),
@@ -37,7 +36,7 @@ pub fn named_folder(path: &Path) -> io::Result<()> {
     if is_kept { Ok(()) } else { folder(path) }
 }
 
-/// Shuts a file or a folder of this user to everybody else.
+/// Makes this user's file or folder private.
 ///
 /// # Errors
 /// As [`folder`].
@@ -73,17 +72,17 @@ pub fn file() -> OpenOptions {
 /// Writes a private file, as `fs::write` does.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     let mut file = file().write(true).create(true).truncate(true).open(path)?;
     io::Write::write_all(&mut file, content.as_ref())
 }
 
-/// Writes a private file, or puts it in the place of the one that has the name: readers see all of the old one or all of the new
-/// one, which is private whoever could read the old one. A link stays a link, and what is no file is written to.
+/// Atomically creates or replaces a file. The new file is private, whatever the old one's permissions. Links are
+/// preserved, and anything other than a regular file is written in place.
 ///
 /// # Errors
-/// Those of the file system; the old file is as it was then.
+/// File system errors; the old file is then unchanged.
 pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     match fs::canonicalize(path) {
         Ok(there) if !there.is_file() => write(&there, content),

@@ -11,15 +11,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-/// The moment of birth of a living process as the system writes it; the text means something only when compared. `None` for
-/// one that has ended, whether or not its parent has collected it.
+/// A live process's start time in the system's format, useful only for comparison. `None` if it has exited, whether or
+/// not it has been reaped.
 #[cfg(target_os = "linux")]
 #[must_use]
 pub fn birth(number: i32) -> Option<String> {
     Facts::read(number).map(|facts| facts.birth)
 }
 
-/// The moment of birth of a living process as the system writes it; the text means something only when compared.
+/// A live process's start time in the system's format, useful only for comparison.
 #[cfg(not(target_os = "linux"))]
 #[must_use]
 pub fn birth(number: i32) -> Option<String> {
@@ -28,7 +28,7 @@ pub fn birth(number: i32) -> Option<String> {
     (!text.is_empty()).then_some(text)
 }
 
-/// The living processes that were started with this environment variable and one of these values.
+/// The live processes that were started with this environment variable and one of these values.
 #[must_use]
 pub fn started_with(variable: &str, values: &[&[u8]]) -> BTreeSet<i32> {
     let has = |number: &i32| {
@@ -42,7 +42,7 @@ pub fn started_with(variable: &str, values: &[&[u8]]) -> BTreeSet<i32> {
     all().filter(has).collect()
 }
 
-/// These processes, and every living one that descends from them.
+/// These processes and all their live descendants.
 #[must_use]
 pub fn families(mut members: BTreeSet<i32>) -> BTreeSet<i32> {
     if members.is_empty() {
@@ -58,7 +58,7 @@ pub fn families(mut members: BTreeSet<i32>) -> BTreeSet<i32> {
     }
 }
 
-/// The living children of a process.
+/// The live children of a process.
 #[must_use]
 pub fn children(parent: i32) -> Vec<i32> {
     all().filter_map(Facts::read).filter(|facts| facts.parent == parent).map(|facts| facts.number).collect()

@@ -9,25 +9,25 @@ use serde::{Deserialize, Serialize};
 use crate::claim::{self, ClaimPath};
 use crate::place;
 
-/// An address that is online, as its claim file `addresses/<address>.claim` says.
+/// An online address, as recorded in its claim file `addresses/<address>.claim`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddressRecord {
     pub address: String,
-    /// The node on which it is.
+    /// The hosting node.
     pub node: String,
     /// The resource, by name.
     pub resource: String,
-    /// The resource, by id; empty when the monitor did not tell it.
+    /// The resource, by id; empty if the monitor did not supply it.
     pub resource_id: String,
     /// The process that holds the claim.
     pub process_id: u32,
     /// When it was taken, in milliseconds since 1970.
     pub taken_unix_ms: u64,
-    /// The interface to which the address was added, when it was.
+    /// The interface to which the address was added, if any.
     pub interface: Option<String>,
 }
 
-/// A name that is online, as its file `names/<NAME>.json` says.
+/// An online name, as recorded in its file `names/<NAME>.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NameRecord {
     /// The NetBIOS name.
@@ -36,13 +36,13 @@ pub struct NameRecord {
     /// Further names it is known by.
     pub aliases: Vec<String>,
     pub addresses: Vec<String>,
-    /// How long a look-up may be remembered, in seconds.
+    /// How long a lookup may be cached, in seconds.
     pub ttl_s: u32,
     /// The node that owns it.
     pub node: String,
     /// The resource, by name.
     pub resource: String,
-    /// The resource, by id; empty when the monitor did not tell it.
+    /// The resource, by id; empty if the monitor did not supply it.
     pub resource_id: String,
     /// The process that holds the claim.
     pub process_id: u32,
@@ -54,7 +54,7 @@ pub(crate) const NAME_EXTENSION: &str = "json";
 /// All addresses that are online in the cluster with this shared directory, by address.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn addresses(shared_dir: &Path) -> io::Result<Vec<AddressRecord>> {
     claim::living_records(&place::addresses_in(shared_dir), ADDRESS_EXTENSION)
 }
@@ -62,15 +62,15 @@ pub fn addresses(shared_dir: &Path) -> io::Result<Vec<AddressRecord>> {
 /// All names that are online in the cluster with this shared directory, by name.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn names(shared_dir: &Path) -> io::Result<Vec<NameRecord>> {
     claim::living_records(&place::names_in(shared_dir), NAME_EXTENSION)
 }
 
-/// Looks a name up: NetBIOS name, DNS name or alias, without regard to case, when it is online.
+/// Looks up an online NetBIOS name, DNS name or alias, ignoring case.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn look_up(shared_dir: &Path, name: &str) -> io::Result<Option<NameRecord>> {
     Ok(names(shared_dir)?.into_iter().find(|record| record.is_known_as(name)))
 }

@@ -19,7 +19,7 @@ use crate::storage_pool::StoragePool;
 
 /// The registered `DllName` of most built-in types.
 pub const DLL_NAME: &str = "clusres.dll";
-/// The registered `DllName` of the younger ones. Both names mean the types built into the monitor.
+/// The registered `DllName` of the newer ones. Both names mean the types built into the monitor.
 pub const SECOND_DLL_NAME: &str = "clusres2.dll";
 
 /// The `DllName` that makes a type a simulated one, whatever its name.
@@ -86,15 +86,15 @@ built_in!(
     simulated 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23
 );
 
-/// Whether the type that is registered under these names is the one that a monitor under Wine has as well, for the services of
-/// Windows (see [`generic_service`](crate::generic_service)).
+/// Whether these names identify the type that a monitor under Wine also provides, for Windows services (see
+/// [`generic_service`](crate::generic_service)).
 #[must_use]
 pub fn is_generic_service(type_name: &str, dll_name: &str) -> bool {
     cluster_api::names::same(GenericService::NAME, type_name) && cluster_api::names::same(DLL_NAME, dll_name)
 }
 
-/// Whether a type was registered as a simulated one, in a cluster that is older than the real one. What was made of it then is played
-/// on, whatever its properties say, until its display name is changed.
+/// Whether a type was registered as simulated, in a cluster that predates its real implementation. Its resources stay
+/// simulated, regardless of their properties, until its display name changes.
 #[must_use]
 pub fn was_simulated(type_name: &str, display_name: &str) -> bool {
     let is_real = |facts: &&TypeFacts| facts.simulated.is_none() && cluster_api::names::same(facts.name, type_name);

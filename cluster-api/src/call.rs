@@ -10,33 +10,33 @@ use serde::{Deserialize, Serialize};
 use crate::codes::win32::{ERROR_RESMON_INVALID_STATE, ERROR_TIMEOUT};
 use crate::{Guid, Millis};
 
-/// The digest of these types: part of the version of every protocol that speaks them.
+/// The digest of these types: part of the version of every protocol that uses them.
 pub const DIGEST: u32 = crate::digest(crate::DIGEST_BASIS, include_bytes!("call.rs"));
 
-/// An entry point that the engine asks for.
+/// An entry point that the engine calls.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EntryPoint {
-    /// Make the instance known, offline. Ends in Opened or OpenFailed.
+    /// Create the instance, offline. Ends in Opened or OpenFailed.
     Open(Arc<OpenSpec>),
     /// Ends in Online or Failed.
     Online,
     /// Ends in Offline or Failed.
     Offline,
-    /// Ends in Terminated. Overlaps whatever runs.
+    /// Ends in Terminated. May overlap any call.
     Terminate,
     /// Ends in Closed.
     Close,
     /// Its intervals and limits changed. Nothing is reported.
     Configure(Timing),
-    /// Win the quorum device and defend it from now on. Ends in Arbitrated. Its generation counts arbitrations of this
-    /// node, not calls of the resource.
+    /// Acquire the quorum device and start defending it. Ends in Arbitrated. Its generation counts this node's
+    /// arbitrations, not calls to the resource.
     Arbitrate,
     /// Stop defending the quorum device. Ends in Released.
     Release,
-    /// Abort an Online or Offline that is under way, if the library can (version 2 and later). Nothing is reported but
-    /// the end of that call. Its generation is that of the call.
+    /// Abort a pending Online or Offline, if the library supports it (version 2 and later). Only the end of that call
+    /// is reported. Uses that call's generation.
     Cancel,
-    /// Does the resource object to a drain? Ends in DrainAnswered. Its generation is the round of the drain.
+    /// Ask whether the resource vetoes a drain. Ends in DrainAnswered. Its generation is the drain round.
     CheckDrain,
 }
 
@@ -75,15 +75,15 @@ pub struct Timing {
 /// Which monitor process hosts a resource (ARCHITECTURE section 6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum MonitorKey {
-    /// The one of the core group.
+    /// The core group's monitor.
     Core,
-    /// The one that ordinary resources share.
+    /// Shared by ordinary resources.
     Shared,
-    /// One of its own: `SeparateMonitor` = 1.
+    /// Dedicated: `SeparateMonitor` = 1.
     Separate(Guid),
 }
 
-/// What became of a call, or of the resource by itself.
+/// A call's outcome, or a spontaneous state change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Status {
     /// The instance exists, offline.
@@ -105,7 +105,7 @@ pub enum Status {
         /// Grows with each report.
         checkpoint: u32,
     },
-    /// Stopped in an orderly way.
+    /// Stopped gracefully.
     Offline,
     /// Failed; the monitor terminated it already.
     Failed(Cause),
@@ -125,7 +125,7 @@ pub enum Status {
     },
     /// The resource was asked whether its group may be drained.
     DrainAnswered {
-        /// Win32 code; 0 and 1 (not interested) are no veto.
+        /// Win32 code; 0 and 1 (not interested) do not veto.
         code: u32,
     },
 }
@@ -133,7 +133,7 @@ pub enum Status {
 /// Why a resource failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Cause {
-    /// The entry point answered an error.
+    /// The entry point returned an error.
     CallFailed {
         /// Entry point.
         call: String,
@@ -148,7 +148,7 @@ pub enum Cause {
         /// The limit, ms.
         limit_ms: u32,
     },
-    /// IsAlive answered FALSE.
+    /// IsAlive returned FALSE.
     IsAlive,
     /// The event handle was signalled.
     EventSignalled,
@@ -169,9 +169,9 @@ pub enum Cause {
         call: String,
         text: String,
     },
-    /// The node's lease ran out.
+    /// The node's lease expired.
     LeaseLost,
-    /// There is no open instance: Open failed, or was never asked for.
+    /// There is no open instance: Open failed, or was never called.
     NotOpen {
         /// Win32 code of Open.
         code: u32,
@@ -181,17 +181,17 @@ pub enum Cause {
     Deadlock {
         /// Entry point.
         call: String,
-        /// The resource that hung. It may be another one of the same monitor.
+        /// The resource that hung, possibly another one in the same monitor.
         culprit: String,
     },
     /// The monitor process ended.
     MonitorDied {
-        /// How, and whose fault as far as it is known.
+        /// How it ended and, if known, what caused it.
         text: String,
     },
-    /// FailClusterResource: somebody asked for it.
+    /// Requested through FailClusterResource.
     Simulated,
-    /// Any of these, and what the library itself said about it.
+    /// Another cause, with the library's own explanation.
     Explained {
         /// The last error that it logged in the call that failed.
         words: String,
@@ -219,7 +219,7 @@ impl Cause {
         }
     }
 
-    /// What a monitor answers for a resource that it has no open instance of.
+    /// The cause a monitor reports for a resource that is not open.
     #[must_use]
     pub fn not_open() -> Cause {
         Cause::NotOpen {

@@ -2,12 +2,12 @@
 //! holding the name and content of a key in the node's local registry. The engine adds and deletes them; the monitor
 //! that hosts the resource saves and restores the content.
 
-/// The value with the name of the key.
+/// The value holding the key's name.
 pub const KEY_VALUE: &str = "Key";
 /// The value with its content, as `.reg` text.
 pub const CONTENT_VALUE: &str = "Content";
 
-/// Where the checkpoints of a resource are kept, by its id as text.
+/// The path of a resource's checkpoints, given its id as text.
 #[must_use]
 pub fn path(resource: &str) -> String {
     format!("Checkpoints\\{resource}")

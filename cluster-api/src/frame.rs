@@ -9,13 +9,13 @@ use std::io::{self, ErrorKind, Read, Write};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// The bytes of the length before each body.
+/// Size of the length prefix, in bytes.
 pub const LENGTH_BYTES: usize = 4;
 
-/// Why a frame could not be read or written. After any of these the connection is of no more use.
+/// Why a frame could not be read or written. After any of these the connection is unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
-    /// The other side announced, or we tried to send, more than the protocol allows.
+    /// The peer announced, or we tried to send, more than the protocol allows.
     #[error("a frame of {bytes} bytes is over the limit of {limit}; the other side speaks another protocol or version")]
     TooLong {
         /// The length announced.
@@ -26,17 +26,17 @@ pub enum FrameError {
     /// The connection ended inside a frame.
     #[error("the connection ended inside a frame, {got} of {wanted} bytes had come")]
     CutShort {
-        /// Bytes of the body, or of the length, that had come.
+        /// Bytes of the body or length prefix received.
         got: usize,
-        /// Bytes that were due.
+        /// Bytes expected.
         wanted: usize,
     },
-    /// The bytes are no message of the protocol: the other side is another version, or something else altogether.
+    /// The bytes are not a valid message: the peer uses another version or another protocol.
     #[error("{bytes} bytes are not a message of this protocol and version: {reason}")]
     Garbage {
         /// The length of the body.
         bytes: usize,
-        /// What the decoder says.
+        /// The decoder's error.
         reason: String,
     },
     #[error("the connection failed: {0}")]
@@ -61,13 +61,13 @@ pub struct Frames {
 }
 
 impl Frames {
-    /// Frames with bodies of at most so many bytes.
+    /// Frames with this body size limit, in bytes.
     #[must_use]
     pub const fn up_to(limit: u32) -> Frames {
         Frames { limit }
     }
 
-    /// The whole frame of a message, length included.
+    /// Encodes a message, with its length prefix.
     ///
     /// # Errors
     /// [`FrameError::TooLong`].
@@ -97,7 +97,7 @@ impl Frames {
         Ok(())
     }
 
-    /// Waits for one frame. `None` = the other side ended the connection between two frames.
+    /// Waits for one frame. `None` if the peer closed the connection between frames.
     ///
     /// # Errors
     /// All of [`FrameError`].
@@ -124,7 +124,7 @@ impl Frames {
     }
 }
 
-/// The message in a body. Bytes left over are garbage too.
+/// Decodes a body. Trailing bytes are an error.
 ///
 /// # Errors
 /// [`FrameError::Garbage`].

@@ -42,8 +42,8 @@ pub use self::{
     time::{Millis, Time},
 };
 
-/// Continues a digest (FNV-1a) with a text. The version of a protocol is the digest of the source that defines it, so that
-/// two programs that were built from different texts tell each other apart.
+/// Feeds text into a digest (FNV-1a). A protocol's version is the digest of the source that defines it, so programs
+/// built from different sources detect the mismatch.
 #[must_use]
 pub const fn digest(mut digest: u32, text: &[u8]) -> u32 {
     let mut at = 0;
@@ -54,5 +54,5 @@ pub const fn digest(mut digest: u32, text: &[u8]) -> u32 {
     digest
 }
 
-/// Where a digest begins.
+/// The initial digest.
 pub const DIGEST_BASIS: u32 = 0x811c_9dc5;

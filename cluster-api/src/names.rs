@@ -15,21 +15,21 @@
 
 use std::cmp::Ordering;
 
-/// The variable in which a program finds the name under which clients know it: that of the Network Name that its resource depends
-/// on (reference 09.2).
+/// The environment variable that gives a program its client-facing name: the Network Name that its resource depends on
+/// (reference 09.2).
 pub const NETWORK_NAME_VARIABLE: &str = "_CLUSTER_NETWORK_NAME_";
 
 /// All variables with that name.
 pub const NETWORK_NAME_VARIABLES: [&str; 4] =
     ["COMPUTERNAME", NETWORK_NAME_VARIABLE, "_CLUSTER_NETWORK_HOSTNAME_", "_CLUSTER_NETWORK_FQDN_"];
 
-/// The form of a name (or of a whole path) in which names are compared and ordered. What is kept by name is kept by this.
+/// The folded form of a name or path, used for comparison, for ordering and as a lookup key.
 #[must_use]
 pub fn fold(name: &str) -> String {
     if name.is_ascii() { name.to_ascii_uppercase() } else { name.chars().map(fold_char).collect() }
 }
 
-/// Looks something up by the folded form of a name. Most names are short and ASCII, and need no memory for it.
+/// Runs a lookup with the folded form of a name. Most names are short and ASCII, and need no allocation.
 pub fn folded<T>(name: &str, look_up: impl FnOnce(&str) -> T) -> T {
     let mut room = [0; 64];
     if let Some(copy) = room.get_mut(..name.len()).filter(|_| name.is_ascii()) {
@@ -40,7 +40,7 @@ pub fn folded<T>(name: &str, look_up: impl FnOnce(&str) -> T) -> T {
     look_up(&fold(name))
 }
 
-/// How another folded form is ordered beside that of this name: for many short names that differ soon.
+/// Compares other folded names with this name. Suited to many short names that differ early.
 pub fn order(name: &str) -> impl Fn(&str) -> Ordering {
     let folded = (!name.is_ascii()).then(|| fold(name));
     move |other| match &folded {
@@ -66,8 +66,8 @@ pub fn same(one: &str, other: &str) -> bool {
     !(one.is_ascii() && other.is_ascii()) && one.chars().map(fold_char).eq(other.chars().map(fold_char))
 }
 
-/// The one of `all` that a person means by `name`: the one that is spelt so, else the first that is the same but for its
-/// case. Objects of the same name but for its case can be there from before names were compared like this.
+/// Finds `name` in `all`: an exact match, or else the first case-insensitive one. Names that differ only in case may
+/// remain from before names were compared this way.
 pub fn find<T>(all: impl IntoIterator<Item = T>, name: &str, name_of: impl Fn(&T) -> &str) -> Option<T> {
     let mut alike = None;
     for one in all {

@@ -4,15 +4,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::codes::win32::ERROR_TIMEOUT;
 
-/// Why a request is refused: the caller asked for what cannot be. Nothing was changed, and nothing will be.
+/// Why a request is refused: the caller asked for the impossible. Nothing was or will be changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Refusal {
-    /// The Win32 code that the real service answers in this case (docs/reference/data/errors.csv).
+    /// The Win32 code that the real service returns in this case (docs/reference/data/errors.csv).
     pub code: u32,
     /// What is wrong and what to do next, in a sentence with names.
     pub message: String,
-    /// The facts the sentence is made of, as (name, value).
+    /// The facts in the message, as (name, value).
     pub facts: Vec<(String, String)>,
 }
 
@@ -37,7 +37,7 @@ pub enum NotDone {
     /// It was refused. It has changed nothing, and never will.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// Nobody can say what became of it: it may have taken effect, wholly or in part, or may take effect yet.
+    /// The outcome is unknown: it may have taken effect, wholly or in part, or may still do so.
     #[error("{0} {look}", look = LOOK)]
     Unknown(
         /// Why it is not known, as a sentence.

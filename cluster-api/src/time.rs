@@ -19,7 +19,7 @@ impl Time {
         Millis(self.0.saturating_sub(earlier.0))
     }
 
-    /// The span between two times, whichever is the later one.
+    /// The absolute difference between two times.
     #[must_use]
     pub fn apart(self, other: Time) -> Millis {
         Millis(self.0.abs_diff(other.0))
@@ -48,7 +48,7 @@ impl Sub<Millis> for Time {
 }
 
 impl Millis {
-    /// For interfaces that know 32 bits: a longer span is their longest.
+    /// For 32-bit interfaces; a longer span saturates.
     #[must_use]
     pub fn to_u32(self) -> u32 {
         u32::try_from(self.0).unwrap_or(u32::MAX)

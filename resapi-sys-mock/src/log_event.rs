@@ -22,15 +22,14 @@ static SINK_FROM: RwLock<Option<(RESOURCE_HANDLE, Sink)>> = RwLock::new(None);
 /// The function to hand to `Startup` or to put into the callback table.
 pub const LOG_EVENT: LOG_EVENT_ROUTINE = resapi_log_event;
 
-/// Says where lines go, from now on, for the whole process. Call it before [`LOG_EVENT`] is given to anybody: lines
-/// without a sink are dropped.
+/// Sets the process-wide log sink. Call it before handing out [`LOG_EVENT`]: without a sink, lines are dropped.
 pub fn set_sink(sink: Sink) {
     *SINK.write().unwrap_or_else(PoisonError::into_inner) = Some(sink);
     bind();
 }
 
-/// As [`set_sink`], for the handles from `first` on alone, so that two hosts can live in one process: both kinds of tests of a
-/// resource type stand in one program.
+/// As [`set_sink`], but only for handles from `first` up, so two hosts can share a process, as when one program holds
+/// both kinds of resource type tests.
 pub fn set_sink_from(first: RESOURCE_HANDLE, sink: Sink) {
     *SINK_FROM.write().unwrap_or_else(PoisonError::into_inner) = Some((first, sink));
     bind();

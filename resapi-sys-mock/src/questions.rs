@@ -37,7 +37,7 @@ pub struct Wanted {
 }
 
 impl Session {
-    /// Changes the cluster registry, all or nothing.
+    /// Changes the cluster registry atomically.
     ///
     /// # Errors
     /// The command that was refused, -1 for none in particular, and the Win32 code.
@@ -62,7 +62,7 @@ impl Session {
         }
     }
 
-    /// Keeps a security descriptor for a key. Nothing is enforced by it.
+    /// Stores a key's security descriptor. It is not enforced.
     ///
     /// # Errors
     /// The Win32 code.
@@ -98,7 +98,7 @@ impl Session {
         Ok(all.into_iter().filter(|one| is_one(&node, &one.parent) && is_one(&network, &one.type_name)).collect())
     }
 
-    /// The common properties of a group or resource that are wanted, as two property lists; `None` where none are.
+    /// The requested common properties of a group or resource, as two property lists; `None` if not requested.
     ///
     /// # Errors
     /// The Win32 code.
@@ -126,7 +126,7 @@ fn security_name(path: &str) -> String {
     if path.is_empty() { ".".to_owned() } else { path.to_owned() }
 }
 
-/// The descriptor of a key that was given none.
+/// A key's default security descriptor.
 #[must_use]
 pub fn default_security() -> Vec<u8> {
     let digit = |byte: u8| (byte as char).to_digit(16).unwrap_or(0) as u8;

@@ -37,7 +37,7 @@ const MAX_IDLE: usize = 16;
 /// How often a question is passed from node to node.
 const MAX_HOPS: usize = 3;
 
-/// A cluster that this program is connected with.
+/// A connection to a cluster.
 pub struct Session {
     /// The address that was given, to look the nodes up again.
     endpoint: String,
@@ -48,16 +48,16 @@ pub struct Session {
 }
 
 impl Session {
-    /// What a resource library has of a cluster when its monitor lives by itself: the registry below the key that Open was given.
+    /// A session for a library in a standalone monitor: only the registry below the key passed to Open.
     pub fn of_key(monitor: Bound, key: usize, path: String) -> Session {
         let given = Some(given::Given { monitor, key, path });
         Session { endpoint: String::new(), nodes: Mutex::default(), idle: Mutex::default(), given }
     }
 
-    /// Connects with the cluster behind an address. `prefer` names the node to ask first.
+    /// Connects to the cluster at an address. `prefer` names the node to ask first.
     ///
     /// # Errors
-    /// 1722 when nobody answers there, 5 when this user may not use the cluster.
+    /// 1722 when it is unreachable, 5 when this user may not use the cluster.
     pub fn open(endpoint: &str, prefer: Option<&str>) -> Result<Session, u32> {
         let nodes = list_nodes(endpoint).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => ERROR_ACCESS_DENIED,
@@ -80,12 +80,12 @@ impl Session {
         }
     }
 
-    /// The nodes as they were last heard of.
+    /// The last known nodes.
     pub fn nodes(&self) -> Vec<NodeAddress> {
         self.lock_nodes().clone()
     }
 
-    /// One question, one answer. A refusal is an error.
+    /// Sends one request. A refusal is an error.
     pub fn ask(&self, ask: &Ask) -> Result<Told, u32> {
         if let Some(given) = &self.given {
             return given.answer(ask);

@@ -25,7 +25,7 @@ pub fn text(bytes: &[u8]) -> Option<String> {
     Some(String::from_utf16_lossy(&units[..end]))
 }
 
-/// Bytes of a list of texts: each with a NUL, one more NUL at the end. Empty texts cannot be told and are left out.
+/// Encodes a string list: a NUL after each, and one more at the end. Empty strings are unrepresentable and omitted.
 pub fn list_bytes<'a>(list: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
     let mut all = Vec::new();
     for item in list.into_iter().filter(|item| !item.is_empty()) {
@@ -35,7 +35,7 @@ pub fn list_bytes<'a>(list: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
     all
 }
 
-/// Texts of a list made by [`list_bytes`]; tolerant of missing NULs. `None` when the number of bytes is odd.
+/// Decodes a list made by [`list_bytes`]; tolerant of missing NULs. `None` when the number of bytes is odd.
 pub fn list(bytes: &[u8]) -> Option<Vec<String>> {
     let units = from_bytes(bytes)?;
     Some(units.split(|unit| *unit == 0).take_while(|item| !item.is_empty()).map(String::from_utf16_lossy).collect())

@@ -13,7 +13,7 @@ use crate::progress::Run;
 
 static CLOCKS: RwLock<BTreeMap<RESOURCE_HANDLE, Arc<Clock>>> = RwLock::new(BTreeMap::new());
 
-/// The time of one resource, in milliseconds.
+/// A resource's clock, in milliseconds.
 pub struct Clock {
     state: Mutex<State>,
     on_sleep: Box<dyn Fn() + Send + Sync>,
@@ -27,7 +27,7 @@ struct State {
 }
 
 impl Clock {
-    /// From now on the resource with this handle waits in virtual time. `on_sleep` is called whenever it has begun to.
+    /// Switches the resource with this handle to virtual time. `on_sleep` is called whenever it starts to sleep.
     pub fn enter(handle: RESOURCE_HANDLE, now: u64, on_sleep: impl Fn() + Send + Sync + 'static) -> Arc<Clock> {
         let state = Mutex::new(State { now, sleepers: Vec::new() });
         let clock = Arc::new(Clock { state, on_sleep: Box::new(on_sleep) });
@@ -50,7 +50,7 @@ impl Clock {
         due.iter().for_each(|run| run.wake());
     }
 
-    /// When the first sleeper goes on; `None` when nobody sleeps, or whoever does was told to stop.
+    /// The earliest wake-up time, ignoring threads that were asked to stop; `None` if there is none.
     pub fn wakes_at(&self) -> Option<u64> {
         // A copy: a run that sleeps asks for the time with its own lock held.
         let sleepers = self.lock().sleepers.clone();

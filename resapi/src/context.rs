@@ -9,7 +9,7 @@ use crate::door::host::Bound;
 use crate::door::monitor::Monitor;
 use crate::{Properties, RegistryKey};
 
-/// The surroundings of one resource. Clones are the same surroundings; usable from any thread.
+/// A resource's environment. Clones share it; usable from any thread.
 #[derive(Clone, Debug)]
 pub struct Context {
     shared: Arc<Shared>,
@@ -54,20 +54,20 @@ impl Context {
         &self.shared.properties
     }
 
-    /// The cluster log, marked with this resource.
+    /// The cluster log, tagged with this resource.
     pub fn log(&self) -> Log {
         Log { monitor: self.shared.monitor }
     }
 
-    /// The key of the resource in the cluster registry, for state of its own; properties are below it in
-    /// `Parameters`. `None` when the host offers no registry.
+    /// The resource's cluster registry key, for its own state; properties are in the `Parameters` subkey. `None` if the
+    /// host has no registry.
     pub fn resource_key(&self) -> Option<&RegistryKey> {
         self.shared.key.as_ref()
     }
 
-    /// Asks for a way to report a failure at any later moment instead of being polled: `looks_alive` is then no
-    /// longer called. Ask in `open` or in `online`. A notice from `open` is good for every online of the resource;
-    /// one from `online` only for that one, so that a late watcher cannot fail the next.
+    /// Returns a handle for reporting a later failure instead of being polled: `looks_alive` is no longer called. Call
+    /// it in `open` or `online`. A notice from `open` is valid whenever the resource is online; one from `online` only
+    /// for that online period, so a late watcher cannot fail the next.
     pub fn failure_notice(&self) -> FailureNotice {
         let mut notice = self.notice();
         notice.is_wanted = true;
@@ -152,7 +152,7 @@ struct Notice {
     event: Option<usize>,
 }
 
-/// Reports a failure that nobody asked about: the process died, the connection broke. Clone it into any thread.
+/// Reports an asynchronous failure, such as a dead process or a broken connection. Clone it into any thread.
 #[derive(Clone, Debug)]
 pub struct FailureNotice {
     context: Context,
@@ -160,8 +160,8 @@ pub struct FailureNotice {
 }
 
 impl FailureNotice {
-    /// The resource has failed. The monitor is woken and finds it not alive; the reason goes into the log. The first
-    /// call counts; a call while the resource is not in service does nothing.
+    /// Fails the resource: the monitor wakes and finds it not alive, and the reason is logged. Only the first call
+    /// counts. Does nothing while the resource is not in service.
     pub fn fire(&self, reason: impl Display) {
         let event = {
             let mut notice = self.context.notice();
@@ -184,7 +184,7 @@ impl FailureNotice {
     }
 }
 
-/// The cluster log. One line is one event; it is cut at 500 characters.
+/// The cluster log. Each line is one event, truncated to 500 characters.
 #[derive(Clone, Copy, Debug)]
 pub struct Log {
     monitor: Monitor,

@@ -12,7 +12,7 @@ use resapi_sys_mock::codes::win32;
 pub struct Failure {
     /// Win32 error number, never 0. Names are in `resapi_sys_mock::codes::win32`.
     pub code: u32,
-    /// One sentence for the log; cut at 500 characters there.
+    /// One sentence, truncated to 500 characters in the log.
     pub message: String,
 }
 
@@ -27,8 +27,8 @@ impl Failure {
         Self { code, message: message.into() }
     }
 
-    /// The work was given up because a stop was requested (995). Return it from `online` or `offline` when
-    /// [`crate::Progress::wait`] or [`crate::Progress::checkpoint`] said `false`.
+    /// The work was abandoned because a stop was requested (995). Return it from `online` or `offline` when
+    /// [`crate::Progress::wait`] or [`crate::Progress::checkpoint`] returns `false`.
     pub fn stopped() -> Self {
         Self::new(win32::ERROR_OPERATION_ABORTED, "stopped on request")
     }

@@ -1,7 +1,7 @@
 //! The two macros that turn resource types into a startup function. They only name things; all code is in the door.
 
-/// Exports resource types from a `cdylib`: defines `StartupEx` (versions 1 to 4) and `Startup` (version 1), of which a
-/// monitor looks one up by name, and `WolfdenBindHost`, through which a library outside of Windows gets the cluster registry.
+/// Exports resource types from a `cdylib`. Defines `StartupEx` (versions 1 to 4) and `Startup` (version 1), one of
+/// which a monitor looks up by name, and `WolfdenBindHost`, which provides the cluster registry outside Windows.
 ///
 /// Once per library, with every type in it: `resapi::export!(Mailbox, Printer);`
 #[macro_export]
@@ -11,10 +11,10 @@ macro_rules! export {
             #[unsafe(no_mangle)] Startup, $($resource_type),+
         }
 
-        /// Gives a monitor the newest function table that it speaks of one of the resource types of this library.
+        /// Returns the newest function table the monitor supports for one of this library's resource types.
         ///
         /// # Safety
-        /// As for `Startup`; `callbacks` is NULL or a whole table.
+        /// As for `Startup`; `callbacks` is NULL or a full table.
         #[unsafe(no_mangle)]
         #[allow(non_snake_case)]
         unsafe extern "system" fn StartupEx(
@@ -31,7 +31,7 @@ macro_rules! export {
             }
         }
 
-        /// Lists the names of the resource types, for tools: NUL-terminated texts, of which the last is empty.
+        /// Lists the resource type names for tools: NUL-terminated strings, ending with an empty one.
         #[unsafe(no_mangle)]
         #[allow(non_snake_case)]
         extern "system" fn WolfdenResourceTypes() -> $crate::sys::abi::LPCWSTR {

@@ -9,14 +9,14 @@ use resapi_sys_mock::abi::CLUSTER_RESOURCE_STATE;
 use crate::clock::Clock;
 use crate::door::monitor::Monitor;
 
-/// What came with a call of `Online` or `Offline`; empty for a monitor that speaks version 1 (reference 01.3).
+/// The arguments of an `Online` or `Offline` call; empty with a version 1 monitor (reference 01.3).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Request {
     /// `CLUS_RESDLL_ONLINE_*` or `CLUS_RESDLL_OFFLINE_*`.
     pub flags: u32,
-    /// A property list passed through from whoever asked for the move.
+    /// A property list passed through from the requester of the move.
     pub parameters: Vec<u8>,
-    /// Offline only: the node that the group goes to.
+    /// Offline only: the group's destination node.
     pub destination: Option<String>,
 }
 
@@ -35,18 +35,18 @@ impl Progress {
         Self { run, monitor, pending, request }
     }
 
-    /// What came with the call.
+    /// The call's arguments.
     pub fn request(&self) -> &Request {
         &self.request
     }
 
-    /// True when `Cancel` asked for the stop: end as soon as possible, with a result that will be reported.
+    /// True if `Cancel` requested the stop. Return as soon as possible; the result will be reported.
     pub fn is_cancelled(&self) -> bool {
         self.run.is_cancelled()
     }
 
-    /// Tells the cluster that the work goes on; restarts PendingTimeout (3 minutes by default). `true`: go on.
-    /// `false`: a stop was requested, return [`crate::Failure::stopped`].
+    /// Reports progress to the cluster and restarts PendingTimeout (3 minutes by default). On `true`, continue. On
+    /// `false`, a stop was requested: return [`crate::Failure::stopped`].
     pub fn checkpoint(&self) -> bool {
         if self.is_stop_requested() {
             return false;
@@ -58,12 +58,12 @@ impl Progress {
         is_welcome && !self.is_stop_requested()
     }
 
-    /// True once the resource was terminated, and nobody waits for the result any more, or the call was cancelled.
+    /// True once the call is cancelled, or the resource is terminated and the result is no longer awaited.
     pub fn is_stop_requested(&self) -> bool {
         self.run.lock().is_stop_requested
     }
 
-    /// Sleeps, but wakes at once when a stop is requested. `true`: the whole time passed, go on. `false`: stop.
+    /// Sleeps. Returns `true` after the full duration, or `false` as soon as a stop is requested.
     pub fn wait(&self, time: Duration) -> bool {
         if let Some(clock) = Clock::of(self.monitor.handle()) {
             return clock.sleep(&self.run, time);

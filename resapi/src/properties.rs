@@ -14,9 +14,9 @@ const PARAMETERS: &str = "Parameters";
 
 /// Handle to the private properties; clones show the same values.
 ///
-/// Values are read before `open` and afresh before each `online`, so that they do not change below a running
-/// resource. A getter for a name that [`crate::ResourceType::PROPERTIES`] does not declare with that format is a
-/// bug of the type and panics; this crate turns that into error 5930 and a log line.
+/// Values are read before `open` and again before each `online`, so they do not change while the resource runs. Getting
+/// a name that [`crate::ResourceType::PROPERTIES`] does not declare with that format is a bug in the type and panics;
+/// this crate turns that into error 5930 and a log line.
 #[derive(Clone, Debug)]
 pub struct Properties {
     inner: Arc<Inner>,
@@ -71,7 +71,7 @@ impl Properties {
         }
     }
 
-    /// What is stored under a name, declared or not; `None` when nothing is. Never panics.
+    /// The value stored under a name, declared or not, or `None`. Never panics.
     pub fn get(&self, name: &str) -> Option<Value> {
         self.read().get(&cluster_api::names::fold(name)).map(|(_, value)| value.clone())
     }
@@ -82,8 +82,8 @@ impl Properties {
         stored.values().filter(|(name, _)| self.property(name).is_none()).cloned().collect()
     }
 
-    /// Writes one of the resource's own properties, read-only ones included, and shows it at once. `Err` when the
-    /// value does not fit the table, the name is not declared (87) or the registry refuses.
+    /// Writes one of the resource's own properties, even a read-only one, with immediate effect. `Err` when the value
+    /// does not fit the table, the name is not declared (87) or the registry refuses.
     pub fn store(&self, name: &str, value: Value) -> Result<(), Failure> {
         match self.property(name) {
             Some(property) => property.check(&value)?,
@@ -92,9 +92,9 @@ impl Properties {
         self.write(&[(name.to_owned(), Some(value))])
     }
 
-    /// Reads all values again; this happens automatically before `open`, each `online`, and each
-    /// `arbitrate` of a resource that is not in service. On an error (a stored value of a
-    /// wrong type or out of range, or no answer from the registry) the former values stay.
+    /// Reloads all values; this happens automatically before `open`, each `online`, and each `arbitrate` of a resource
+    /// that is not in service. On an error (a stored value of a wrong type or out of range, or no answer from the
+    /// registry) the old values are kept.
     pub fn refresh(&self) -> Result<(), Failure> {
         let (stored, trouble) = self.load()?;
         if let Some(failure) = trouble {

@@ -58,7 +58,7 @@ impl Property {
         Self::new(name, Kind::Number { default, minimum: 0, maximum: u32::MAX })
     }
 
-    /// A list of texts (`REG_MULTI_SZ`), empty by default.
+    /// A list of strings (`REG_MULTI_SZ`), empty by default.
     pub const fn list(name: &'static str) -> Self {
         Self::new(name, Kind::List)
     }
@@ -68,7 +68,7 @@ impl Property {
         Self::new(name, Kind::Bytes)
     }
 
-    /// Limits of a number, both allowed. Fails to compile on anything but a number and on a default outside.
+    /// Inclusive limits of a number. Fails to compile for any other format, or if the default is out of range.
     pub const fn range(self, minimum: u32, maximum: u32) -> Self {
         match self.kind {
             Kind::Number { default, .. } => {
@@ -79,7 +79,7 @@ impl Property {
         }
     }
 
-    /// Default of a text.
+    /// The default text.
     pub const fn or(self, default: &'static str) -> Self {
         match self.kind {
             Kind::Text { .. } => Self { kind: Kind::Text { default }, ..self },

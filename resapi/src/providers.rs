@@ -9,7 +9,7 @@ use crate::{Context, Value};
 /// The value of the resource's own key that says what it depends on.
 const DEPENDENCIES: &str = "DependencyExpression";
 
-/// The references to what a resource depends on, in order: ids or names. None when its key cannot be read.
+/// A resource's providers in order, as ids or names. Empty if its key cannot be read.
 #[must_use]
 pub fn of(context: &Context) -> Vec<String> {
     let stored = context.resource_key().and_then(|key| key.value(DEPENDENCIES).ok().flatten());
@@ -30,7 +30,7 @@ fn parse(expression: &str) -> Vec<String> {
         .collect()
 }
 
-/// Whether one of the references means the resource with this id or name.
+/// Whether any reference matches the resource with this id or name.
 #[must_use]
 pub fn contains(references: &[String], id: &str, name: &str) -> bool {
     references.iter().any(|reference| is_same_id(reference, id) || cluster_api::names::same(reference, name))

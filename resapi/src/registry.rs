@@ -15,7 +15,7 @@ const LISTING_MAX: u32 = 10_000;
 
 /// An open key of the cluster registry, replicated to all nodes. Closed when the last clone is dropped.
 ///
-/// A write returns when the cluster has agreed, so do not write on the monitor's thread more than needed.
+/// A write blocks until the cluster commits it, so avoid needless writes on the monitor's thread.
 #[derive(Clone, Debug)]
 pub struct RegistryKey {
     open: Arc<Open>,
@@ -44,8 +44,7 @@ impl RegistryKey {
         Ok(Self { open: Arc::new(Open { host, key }) })
     }
 
-    /// Opens a key below this one; `path` has levels separated by `\` and does not start with one. `None` when
-    /// missing.
+    /// Opens a subkey; `path` is separated by `\`, with no leading separator. `None` if missing.
     pub fn key(&self, path: &str) -> Result<Option<Self>, Failure> {
         match self.open.host.open_key(self.open.key, path, KEY_ALL_ACCESS) {
             Ok(key) => Ok(Some(self.child(key))),
@@ -54,7 +53,7 @@ impl RegistryKey {
         }
     }
 
-    /// Opens a key below this one and creates what is missing.
+    /// Opens a subkey, creating any missing levels.
     pub fn create_key(&self, path: &str) -> Result<Self, Failure> {
         let created = self.open.host.create_key(self.open.key, path, KEY_ALL_ACCESS);
         created
@@ -62,7 +61,7 @@ impl RegistryKey {
             .map_err(|code| Failure::from_code(code, &format!("cannot create the key {path}")))
     }
 
-    /// Names of the keys below this one.
+    /// Names of the subkeys.
     pub fn keys(&self) -> Result<Vec<String>, Failure> {
         self.listing(|index| self.open.host.key_at(self.open.key, index))
     }
@@ -88,7 +87,7 @@ impl RegistryKey {
             .map_err(|code| Failure::from_code(code, &format!("cannot write the value {name}")))
     }
 
-    /// Deletes a value; a missing one is fine.
+    /// Deletes a value if it exists.
     pub fn delete_value(&self, name: &str) -> Result<(), Failure> {
         match self.open.host.delete_value(self.open.key, name) {
             Ok(()) | Err(ERROR_FILE_NOT_FOUND) => Ok(()),

@@ -18,18 +18,18 @@ use resapi_sys_mock::abi;
 
 use crate::{Context, Failure, Progress, Property, QuorumLost};
 
-/// The [`ResourceType::NAME`] of a type that serves every name that no other type of its library has.
+/// The [`ResourceType::NAME`] of a catch-all type, which serves names that no other type in its library has.
 pub const ANY_TYPE: &str = "*";
 
 /// A resource type. Implement it, then export it with [`crate::export!`].
 ///
 /// A panic in any method is caught: the resource fails with 5930 and a line in the cluster log.
 pub trait ResourceType: Sized + Send + Sync + 'static {
-    /// Exact name of the type, as registered in the cluster. Compared without regard to case.
+    /// Exact name of the type, as registered in the cluster. Case-insensitive.
     const NAME: &'static str;
 
-    /// The private properties, declared once. From this table follow validation, defaults and all control codes
-    /// about private properties.
+    /// The private properties, declared once. This table drives validation, defaults and all private-property control
+    /// codes.
     const PROPERTIES: &'static [Property] = &[];
 
     /// Keep values that [`Self::PROPERTIES`] does not declare: they are stored unchecked and shown with the others
@@ -39,54 +39,54 @@ pub trait ResourceType: Sized + Send + Sync + 'static {
     /// The type implements [`Self::arbitrate`] and [`Self::release`] and can be the quorum resource.
     const QUORUM_CAPABLE: bool = false;
 
-    /// Class of the resource, for those that look for a disk or an address.
+    /// The resource class, used to find a disk or an address.
     const CLASS: ResourceClass = ResourceClass::Unknown;
 
     /// What every resource of this type must depend on before it can be brought online.
     const REQUIRED_DEPENDENCIES: &'static [Required] = &[];
 
-    /// Control codes whose answer takes longer than an entry point should (300 ms). A monitor that speaks version 3 hears
-    /// their answer later, from a thread of its own; for others [`Self::control`] is called as for any other code.
+    /// Control codes that take longer than an entry point should (300 ms). A version 3 monitor gets their result
+    /// asynchronously, from a separate thread; other monitors call [`Self::control`] as for any other code.
     const SLOW_CONTROLS: &'static [u32] = &[];
 
     /// Creates the instance, in the offline state. Called once per resource and monitor, on every possible owner
     /// node, before anything else. Do not start anything here.
     fn open(context: Context) -> Result<Self, Failure>;
 
-    /// Brings the resource into service; `Ok` means Online. Runs on a worker thread and may block; properties were
-    /// just read afresh and checked. Call [`Progress::checkpoint`] at least every few seconds (PendingTimeout
-    /// counts between two of them) and give up when a stop was requested.
+    /// Brings the resource into service; `Ok` means Online. Runs on a worker thread and may block; properties were just
+    /// reloaded and validated. Call [`Progress::checkpoint`] at least every few seconds (PendingTimeout applies between
+    /// checkpoints) and return when a stop is requested.
     fn online(&self, progress: &Progress) -> Result<(), Failure>;
 
-    /// Quick look, every 5 s by default while Online; not called when a [`crate::FailureNotice`] was asked for.
-    /// `false` only leads to [`Self::is_alive`].
+    /// Quick check, every 5 s by default while Online; not called if a [`crate::FailureNotice`] was requested. `false`
+    /// only triggers [`Self::is_alive`].
     fn looks_alive(&self) -> bool {
         true
     }
 
-    /// Thorough look, every 60 s by default while Online. An error fails the resource: it is terminated and the
+    /// Thorough check, every 60 s by default while Online. An error fails the resource: it is terminated and the
     /// restart policy decides.
     fn is_alive(&self) -> Result<(), Failure>;
 
-    /// Takes the resource out of service gently, so that another node can take over. Runs on a worker thread and
-    /// may block, like [`Self::online`]; an error leads to [`Self::terminate`].
+    /// Takes the resource out of service gracefully, so another node can take over. Runs on a worker thread and may
+    /// block, like [`Self::online`]; an error leads to [`Self::terminate`].
     fn offline(&self, progress: &Progress) -> Result<(), Failure>;
 
     /// Stops at once, without waiting for clean-up. May overlap any other method; a running `online` or `offline`
     /// has its stop requested just before. Must be safe to call when nothing runs.
     fn terminate(&self);
 
-    /// A control code for this resource, after the ones that the property table answers (reference 01.8).
+    /// Handles a resource control code that the property table does not (reference 01.8).
     fn control(&self, _code: u32, _input: &[u8]) -> Control {
         Control::Default
     }
 
-    /// A control code for the type itself.
+    /// Handles a type control code.
     fn type_control(_code: u32, _input: &[u8]) -> Control {
         Control::Default
     }
 
-    /// Wins the quorum and defends it from now on. Keep `lost` and call it should the quorum be lost later.
+    /// Acquires the quorum and starts defending it. Keep `lost` and call it if the quorum is later lost.
     fn arbitrate(&self, _lost: QuorumLost) -> Result<(), Failure> {
         Err(not_quorum_capable())
     }
@@ -96,8 +96,8 @@ pub trait ResourceType: Sized + Send + Sync + 'static {
         Err(not_quorum_capable())
     }
 
-    /// Ends the instance; `terminate` was called before if it was not offline. Called when the resource is deleted
-    /// and when the monitor stops.
+    /// Destroys the instance, after `terminate` if it was not offline. Called when the resource is deleted or the
+    /// monitor stops.
     fn close(self) {}
 }
 
@@ -117,7 +117,7 @@ pub enum ResourceClass {
     Storage,
     /// An address or network name.
     Network,
-    /// A class of one's own, from `0x8000` on.
+    /// A user-defined class, from `0x8000` up.
     User(u32),
 }
 
@@ -132,7 +132,7 @@ impl ResourceClass {
         }
     }
 
-    /// The subclass that `CLUSCTL_RESOURCE_GET_CLASS_INFO` answers: shared disk, Internet Protocol, or none.
+    /// The subclass that `CLUSCTL_RESOURCE_GET_CLASS_INFO` returns: shared disk, Internet Protocol, or none.
     pub const fn subclass(self) -> u32 {
         match self {
             Self::Unknown | Self::User(_) => 0,
@@ -151,10 +151,10 @@ pub enum Required {
     Class(ResourceClass),
 }
 
-/// Answer to a control code.
+/// Result of a control code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Control {
-    /// Not mine: the monitor does its default processing, if there is any (error 1).
+    /// Not handled: the monitor applies its default processing, if any (error 1).
     Default,
     /// Done, with these bytes as output (0). A caller whose buffer is too small gets 234 automatically.
     Done(Vec<u8>),

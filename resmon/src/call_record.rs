@@ -24,7 +24,7 @@ const MAX_SLOTS: usize = 1_024;
 /// Between the parts of a slot.
 const SEPARATOR: char = '\u{1f}';
 
-/// A call that was under way when its monitor ended.
+/// A call in progress when its monitor exited.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interrupted {
     /// The resource, or `None` for a call on behalf of a type.
@@ -40,7 +40,7 @@ pub fn path(run_dir: &Path, process_id: u32) -> PathBuf {
     run_dir.join(format!("calls-{process_id}"))
 }
 
-/// Reads what a monitor that has ended was in, and removes its file. Nothing when there is no file.
+/// Reads an exited monitor's interrupted calls and removes its file. Empty if there is no file.
 #[must_use]
 pub fn take(run_dir: &Path, process_id: u32) -> Vec<Interrupted> {
     let path = path(run_dir, process_id);

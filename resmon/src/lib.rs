@@ -54,18 +54,18 @@ pub fn library_file(dll_name: &str) -> Option<std::path::PathBuf> {
     dll::library::find(dll_name).ok()
 }
 
-/// Whether the file of a registered `DllName` is still the one that a monitor has told. `None` when there is none, or it cannot be
+/// Whether a registered `DllName`'s file is still the version a monitor reported. `None` if it is missing or cannot be
 /// read from here. May read the whole file.
 #[must_use]
 pub fn is_present(dll_name: &str, loaded: protocol::LibraryVersion) -> Option<bool> {
     dll::library::is_present(dll_name, loaded)
 }
 
-/// Is a monitor: connects to the Cluster service at `address`, proves itself with `token`, and hosts resources until the
-/// service says otherwise or is gone. Called once in the life of a process.
+/// Runs a monitor: connects to the Cluster service at `address`, authenticates with `token`, and hosts resources until
+/// the service shuts it down or disconnects. Called once per process.
 ///
-/// The result is 0 after an ordered shutdown, 2 when the service did not let it in, 3 when the connection was lost (the
-/// resources were stopped), 4 when the monitor itself was at fault.
+/// Returns 0 after a requested shutdown, 2 if the service rejected it, 3 if the connection was lost (the resources were
+/// stopped), or 4 on an internal error.
 pub fn run(address: SocketAddr, token: String) -> ExitCode {
     connection::run(address, token, surroundings::built_in())
 }
@@ -77,7 +77,7 @@ pub fn run(address: SocketAddr, token: String) -> ExitCode {
 ///   out of it.
 /// - `guard ...` guards an application of a Generic Application or Generic Script resource, see [`clusres::guard`].
 ///
-/// The result is that of [`run`] or of the guard, or 64 for a wrong command line.
+/// Returns the exit code of [`run`] or the guard, or 64 for a usage error.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let token = dll::environment::take(protocol::TOKEN_VARIABLE);
     let mut arguments = arguments.into_iter();

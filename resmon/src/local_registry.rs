@@ -39,20 +39,20 @@ impl LocalRegistry {
         LocalRegistry { file: directory.join(FILE_NAME) }
     }
 
-    /// The key with all below it as text; `None` when there is no such key.
+    /// The key and its subtree as text; `None` if the key does not exist.
     ///
     /// # Errors
-    /// When the file cannot be read or understood.
+    /// When the file cannot be read or parsed.
     pub fn take(&self, key: &str) -> io::Result<Option<String>> {
         let _alone = self.lock()?;
         let hive = self.load()?;
         Ok(hive.key(key).map(|_| local(&reg_text::export(&hive, key))))
     }
 
-    /// Puts a key back as it was taken; what is there now goes.
+    /// Restores a saved key, replacing its current content.
     ///
     /// # Errors
-    /// When the file or the text cannot be understood, or the file cannot be written.
+    /// When the file or the text cannot be parsed, or the file cannot be written.
     pub fn restore(&self, key: &str, text: &str) -> io::Result<()> {
         let _alone = self.lock()?;
         let mut hive = self.load()?;

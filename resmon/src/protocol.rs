@@ -18,7 +18,7 @@ use cluster_api::frame::Frames;
 pub use cluster_api::{Guid, Level, Millis, Refusal};
 use serde::{Deserialize, Serialize};
 
-/// The version both sides must have. Raised with every change of these types.
+/// The version both sides must have: a digest of these types' source.
 pub const VERSION: u32 = {
     // The text of this file, and of the words that it shares with the engine, is the protocol, so its digest is the version:
     // a monitor for Windows that was built earlier than the service, from another text, is told apart instead of misunderstood.
@@ -28,33 +28,33 @@ pub const VERSION: u32 = {
 /// The environment variable in which the service hands the one-time token to the monitor that it starts.
 pub const TOKEN_VARIABLE: &str = "WOLFDEN_MONITOR_TOKEN";
 
-/// What the holder of a Windows world (`resmon.exe --hold`) prints when it can be used.
+/// Printed by the holder of a Windows world (`resmon.exe --hold`) once it is ready.
 pub const READY: &str = "ready";
 
 /// What it prints twice per second, as long as the wineserver answers.
 pub const ALIVE: &str = "alive";
 
-/// The environment variable that tells a monitor under Wine its process number on the host.
+/// The environment variable that tells a monitor under Wine its process id on the host.
 pub const PROCESS_VARIABLE: &str = "WOLFDEN_MONITOR_PROCESS";
 
-/// The environment variable with the directories, separated by `;`, in which a monitor under Wine looks for bare names of
-/// DLLs, in the words of Windows.
+/// The environment variable listing where a monitor under Wine searches for bare DLL names: Windows paths separated by
+/// `;`.
 pub const WINDOWS_DLL_DIRS_VARIABLE: &str = "WOLFDEN_WINDOWS_DLL_DIRS";
 
-/// How messages become bytes. A longer one ends the connection.
+/// Message framing. An oversized message ends the connection.
 pub const FRAMES: Frames = Frames::up_to(8 << 20);
 
 /// How often a monitor asks for its lease, in milliseconds (see [`FromMonitor::LeasePing`]).
 pub const LEASE_PING_MS: u64 = 100;
 
-/// Names one request that wants an answer: a control call of the service, or a registry request of the monitor.
+/// Identifies a request that expects a response: a service's control call or a monitor's registry request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RequestId(pub u64);
 
 /// From the Cluster service to a monitor.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum ToMonitor {
-    /// The token was right. `node` is the node's name; `shared_dir` is the directory that all nodes of the cluster see
+    /// The token was valid. `node` is the node's name; `shared_dir` is the directory that all nodes of the cluster see
     /// (name files, disks); `run_dir` belongs to this node alone (process files of applications).
     Welcome { node: String, node_id: u32, shared_dir: PathBuf, run_dir: PathBuf },
     /// Calls an entry point of a resource. Answered by one or more [`FromMonitor::Status`].
@@ -63,22 +63,22 @@ pub enum ToMonitor {
     Control { request: RequestId, resource: Guid, code: u32, input: Vec<u8> },
     /// ResourceTypeControl. Loads the library of the type when needed. Answered by [`FromMonitor::Controlled`].
     TypeControl { request: RequestId, resource_type: TypeSpec, code: u32, input: Vec<u8> },
-    /// ResourceControl with an output buffer of exactly so many bytes and without default processing, to test a library.
+    /// ResourceControl with an output buffer of exactly this size and without default processing, to test a library.
     /// Answered by [`FromMonitor::Probed`].
     Probe { request: RequestId, resource: Guid, code: u32, input: Vec<u8>, output_bytes: u32 },
     /// The same for ResourceTypeControl.
     ProbeType { request: RequestId, resource_type: TypeSpec, code: u32, input: Vec<u8>, output_bytes: u32 },
-    /// Looks at a library: loads it and tries names of types. Answered by [`FromMonitor::Inspected`].
+    /// Inspects a library: loads it and tries type names. Answered by [`FromMonitor::Inspected`].
     Inspect { request: RequestId, dll_name: String, candidates: Vec<String> },
-    /// Resources of this library of which nothing runs move into the file that lies there now, when it is another one. The others do
-    /// so at their next Online. Each tells its version again ([`FromMonitor::Library`]).
+    /// Switches this library's idle resources to the current file, if it has changed. The others switch at their next
+    /// Online. Each reports its version again ([`FromMonitor::Library`]).
     Renew { dll_name: String },
     /// The answer to a [`FromMonitor::LeasePing`]: resources of this monitor may run until `stamp + remaining_ms` of the
     /// monitor's own clock. Zero: not at all.
     Lease { stamp: u64, remaining_ms: u64 },
     /// The answer to [`FromMonitor::Registry`].
     RegistryAnswer { request: RequestId, answer: Result<RegistryAnswer, Refusal> },
-    /// Take every resource offline in its own way for at most `grace_ms`, terminate the rest, close all, end the process.
+    /// Take all resources offline gracefully for up to `grace_ms`, terminate the rest, close them all and exit.
     Shutdown { grace_ms: u64 },
 }
 
@@ -87,60 +87,59 @@ pub enum ToMonitor {
 pub enum FromMonitor {
     /// The first frame.
     Hello { version: u32, token: String, process_id: u32 },
-    /// Asks for the lease; `stamp` is the monitor's own clock in milliseconds when it asked. A monitor whose lease runs
-    /// out terminates all its resources at once, reports nothing it cannot report, and goes on asking. The lease counts
-    /// from the stamp, never from the arrival of the answer, so that an answer that was delayed cannot lengthen it.
+    /// Requests the lease; `stamp` is the monitor's own clock at the time, in milliseconds. If its lease expires, a
+    /// monitor terminates all its resources at once, reports only what it can, and keeps asking. The lease runs from
+    /// the stamp, never from the response's arrival, so a delayed response cannot extend it.
     LeasePing { stamp: u64 },
-    /// What became of a call, or of the resource by itself.
+    /// A call's outcome, or a spontaneous state change.
     Status { resource: Guid, generation: u64, status: Status },
     /// The answer to a control call. `code` is the Win32 result after the monitor's default processing.
     Controlled { request: RequestId, code: u32, output: Vec<u8> },
-    /// The answer to a probe: the code as the library gave it, what it says it returned, and whether it wrote beyond the end
-    /// of the buffer.
+    /// The response to a probe: the library's raw code, the size it claims to have returned, and whether it overran the
+    /// buffer.
     Probed { request: RequestId, code: u32, returned: u32, has_overrun: bool, output: Vec<u8> },
     /// The answer to [`ToMonitor::Inspect`].
     Inspected { request: RequestId, found: Result<Inspected, Refusal> },
-    /// Which version of its library a resource is open in. Not told of the types that are built into the monitor.
+    /// The library version that a resource is open in. Not sent for built-in types.
     Library { resource: Guid, version: LibraryVersion },
-    /// A call did not return within DeadlockTimeout. The monitor can go on talking, but it should be killed: the thread
+    /// A call did not return within DeadlockTimeout. The monitor can still respond, but it should be killed: the thread
     /// inside the library cannot be ended in any other way.
     Deadlocked { resource: Option<Guid>, resource_type: String, dll_name: String, call: String, waited_ms: u64 },
-    /// A line for the cluster log: LogEvent of a library, or the monitor's own words.
+    /// A cluster log line, from a library's LogEvent or from the monitor itself.
     Log { level: Level, component: LogComponent, resource: Option<Guid>, text: String },
-    /// An entry point took longer than 300 ms (reference 01.3): a fault of performance, not an error.
+    /// An entry point took longer than 300 ms (reference 01.3): a performance problem, not an error.
     Slow { resource: Guid, call: String, took_ms: u64 },
     /// A library called ClusterReg: work on the cluster registry. The calling thread waits for the answer.
     Registry { request: RequestId, call: RegistryCall },
     /// A quorum-capable resource lost its ownership (QuorumResourceLost).
     QuorumResourceLost { resource: Guid },
-    /// The library has locked the resource, for this reason, or unlocked it (SetResourceLockedMode). An instance that is
-    /// closed is unlocked before.
+    /// The library has locked the resource, for this reason, or unlocked it (SetResourceLockedMode). An instance is
+    /// unlocked before it is closed.
     Locked { resource: Guid, reason: Option<u32> },
-    /// The library says that what runs inside the resource has failed (SignalFailure with FAILURE_TYPE_EMBEDDED). The resource
-    /// itself goes on.
+    /// The library reports that the workload inside the resource failed (SignalFailure with FAILURE_TYPE_EMBEDDED). The
+    /// resource itself keeps running.
     EmbeddedFailure { resource: Guid, code: u32 },
-    /// A library made a call that it should not make where it made it (reference 01.9). Repeated whenever its count has
-    /// doubled.
+    /// A library made a call that is forbidden in its context (reference 01.9). Resent each time the count doubles.
     Finding(Finding),
 }
 
-/// What tells one build of a library from another.
+/// Identifies one build of a library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LibraryVersion {
-    /// Of its bytes: a build that changes nothing writes a new file, and is no new version.
+    /// Content digest, so a rebuild that changes nothing is not a new version.
     pub digest: u32,
     /// When the file was written, in nanoseconds since 1970.
     pub written_ns: u64,
 }
 
-/// What a library turned out to be.
+/// A library inspection's result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inspected {
     pub has_startup: bool,
     pub has_startup_ex: bool,
     /// Startup accepts names that cannot exist.
     pub accepts_any_name: bool,
-    /// Its types, as far as their names were tried.
+    /// Its types, among the names tried.
     pub types: Vec<InspectedType>,
 }
 
@@ -148,7 +147,7 @@ pub struct Inspected {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectedType {
     pub name: String,
-    /// What it answers to services that speak different versions.
+    /// Its responses to different service version ranges.
     pub negotiated: Vec<Negotiated>,
     /// It has Arbitrate and Release.
     pub is_quorum_capable: bool,
@@ -156,14 +155,14 @@ pub struct InspectedType {
     pub table_fault: Option<String>,
 }
 
-/// One try to agree on a version of the interface.
+/// One attempt to negotiate an interface version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Negotiated {
-    /// The least version that the service speaks.
+    /// The lowest version the service supports.
     pub min: u32,
-    /// The greatest.
+    /// The highest.
     pub max: u32,
-    /// What Startup answered.
+    /// What Startup returned.
     pub code: u32,
     /// The version of the table; 0 without one.
     pub version: u32,
@@ -174,14 +173,14 @@ pub struct Negotiated {
 /// What the call guard found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    /// The resource in whose entry point or worker it happened; `None` on a thread that belongs to nobody in particular.
+    /// The resource in whose entry point or worker it happened; `None` on a thread with no owner.
     pub resource: Option<Guid>,
-    /// Its type, empty when it cannot be told.
+    /// Its type; empty if unknown.
     pub resource_type: String,
     pub dll_name: String,
     /// The function, or the name of the control code.
     pub call: String,
-    /// The word of the table, e.g. `do-not-use`.
+    /// The table's keyword, e.g. `do-not-use`.
     pub usage: String,
     /// What to do instead.
     pub remedy: String,
@@ -195,7 +194,7 @@ pub struct Finding {
     pub count: u64,
 }
 
-/// What becomes of a call that should not be made: `CallGuard` of the resource type.
+/// How a forbidden call is handled: the resource type's `CallGuard`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GuardMode {
     /// Nothing.
@@ -212,7 +211,7 @@ impl GuardMode {
     /// All of them.
     pub const ALL: [GuardMode; 4] = [GuardMode::Off, GuardMode::Warn, GuardMode::Fail, GuardMode::Deadlock];
 
-    /// The word under which it is stored.
+    /// Its stored keyword.
     pub const fn word(self) -> &'static str {
         match self {
             GuardMode::Off => "off",
@@ -222,7 +221,7 @@ impl GuardMode {
         }
     }
 
-    /// The mode of a word, without regard to case.
+    /// Parses a keyword, ignoring case.
     #[must_use]
     pub fn of_word(word: &str) -> Option<GuardMode> {
         GuardMode::ALL.into_iter().find(|mode| cluster_api::names::same(mode.word(), word))
@@ -249,7 +248,7 @@ impl LogComponent {
     }
 }
 
-/// A call of a library on the cluster registry. Paths are relative to the root of the hive.
+/// A library's call to the cluster registry. Paths are relative to the root of the hive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegistryCall {
     /// Does the key exist?
@@ -268,7 +267,7 @@ pub enum RegistryCall {
     List { path: String },
 }
 
-/// What the registry answers.
+/// A registry response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegistryAnswer {
     /// Done. `created`: the key is new.

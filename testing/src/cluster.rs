@@ -21,7 +21,7 @@ use resmon::rehearsal::{Fault, Library};
 use crate::backstage::{Backstage, Called, SharedBackstage, node_name};
 use crate::{EntryPoint, Setting};
 
-/// How long the cluster may take for anything, in its own time: longer than all time limits by default.
+/// The timeout for any operation, in virtual time. It exceeds all default time limits.
 pub const WITHIN: Duration = Duration::from_secs(20 * 60);
 /// How far time goes on between two looks, at the least; who has waited for long looks less often.
 const LOOK: Millis = Millis(10);
@@ -36,15 +36,15 @@ const IS_ALIVE_MS: u32 = 60_000;
 
 /// A failover cluster in virtual time, whose resources are real code.
 ///
-/// Its nodes are `n1`, `n2` and so on. Whatever cannot be done, and whatever does not come true in time, fails the test with the
-/// log of what happened. See the [crate] for an example.
+/// Its nodes are `n1`, `n2` and so on. A failed operation or a wait that times out fails the test and prints the log.
+/// See the [crate] for an example.
 pub struct Cluster {
     stage: Simulated,
     backstage: Rc<RefCell<Backstage>>,
 }
 
 impl Cluster {
-    /// A cluster of so many nodes, 1 to 64, that have all joined.
+    /// A cluster of this many nodes (1 to 64), all joined.
     #[must_use]
     #[track_caller]
     pub fn new(nodes: u32) -> Cluster {
@@ -68,7 +68,7 @@ impl Cluster {
         self.with_type(Library::of::<T>())
     }
 
-    /// Registers a resource type of a library that was built already, in whatever language.
+    /// Registers a resource type from a prebuilt library in any language.
     #[must_use]
     #[track_caller]
     pub fn with_library(self, type_name: &str, file: impl AsRef<Path>) -> Cluster {
@@ -88,16 +88,16 @@ impl Cluster {
         self
     }
 
-    /// How much real time the code of a resource may need before virtual time goes on without it, 5 s by default. Raise it when
-    /// `online` starts something large, lower it when a call is meant to hang.
+    /// How much real time resource code may take before virtual time advances anyway; 5 s by default. Raise it if
+    /// `online` starts something large; lower it if a call is meant to hang.
     #[must_use]
     pub fn patience(self, time: Duration) -> Cluster {
         self.backstage.borrow_mut().patience = time;
         self
     }
 
-    /// `Progress::wait` takes real time. For a type that waits for something outside of the test, such as a process
-    /// that it has started: in virtual time it would give up before the process has done anything.
+    /// Makes `Progress::wait` use real time. Use it for a type that waits for something external, such as a child
+    /// process: in virtual time it would time out before the process had done anything.
     #[must_use]
     pub fn waits_in_earnest(self) -> Cluster {
         self.backstage.borrow_mut().waits_virtually = false;
@@ -106,7 +106,7 @@ impl Cluster {
 
     // ---- what an administrator does ----
 
-    /// Creates a resource, offline, and its group if there is none of that name yet.
+    /// Creates an offline resource, and its group if that does not exist.
     #[track_caller]
     pub fn resource(&mut self, name: &str, type_name: &str, group: &str) {
         let known = self.state_now().find_group(group).map(|group| group.id);
@@ -136,7 +136,7 @@ impl Cluster {
     /// As [`Cluster::set`], but returns the Win32 code of a refusal instead of failing the test.
     ///
     /// # Errors
-    /// What the type, or the cluster, answered.
+    /// The code from the type or the cluster.
     #[track_caller]
     pub fn try_set(&mut self, resource: &str, name: &str, value: impl Setting) -> Result<(), u32> {
         let (id, value) = (self.id(resource), value.value());
@@ -154,21 +154,21 @@ impl Cluster {
         }
     }
 
-    /// What a resource depends on, as an expression: `[Disk] and ([Address 1] or [Address 2])`.
+    /// Sets a resource's dependency expression: `[Disk] and ([Address 1] or [Address 2])`.
     #[track_caller]
     pub fn depends(&mut self, resource: &str, expression: &str) {
         let (dependent, expression) = (self.id(resource), expression.to_owned());
         self.demand(Command::SetDependencies { dependent, expression });
     }
 
-    /// Brings a resource online, and waits until it is, for [`WITHIN`] at most.
+    /// Brings a resource online and waits up to [`WITHIN`] for it.
     #[track_caller]
     pub fn online(&mut self, resource: &str) {
         self.start_online(resource);
         self.until_online(resource);
     }
 
-    /// Starts to bring a resource online, and does not wait.
+    /// Starts bringing a resource online without waiting.
     #[track_caller]
     pub fn start_online(&mut self, resource: &str) {
         let id = self.id(resource);
@@ -176,14 +176,14 @@ impl Cluster {
         self.demand(Command::OnlineResource { resource: id });
     }
 
-    /// Takes a resource offline, and waits until it is, for [`WITHIN`] at most.
+    /// Takes a resource offline and waits up to [`WITHIN`] for it.
     #[track_caller]
     pub fn offline(&mut self, resource: &str) {
         self.start_offline(resource);
         self.until_state(resource, "Offline");
     }
 
-    /// Starts to take a resource offline, and does not wait.
+    /// Starts taking a resource offline without waiting.
     #[track_caller]
     pub fn start_offline(&mut self, resource: &str) {
         let id = self.id(resource);
@@ -225,7 +225,7 @@ impl Cluster {
         request.expect("waited for")
     }
 
-    /// Sends a control code to a resource on its owner node: the answer and the output. Fails when there is none within [`WITHIN`].
+    /// Sends a control code to a resource on its owner node; returns status and output. Times out after [`WITHIN`].
     #[track_caller]
     pub fn control(&mut self, resource: &str, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         let request = self.send_control(resource, code, input);
@@ -239,14 +239,14 @@ impl Cluster {
 
     // ---- what happens to a cluster ----
 
-    /// The Cluster service of a node is killed, as when the node loses its power. The others notice after ten seconds, as in a
-    /// real cluster.
+    /// Kills a node's Cluster service, as in a power failure. The other nodes notice after ten seconds, as in a real
+    /// cluster.
     #[track_caller]
     pub fn kill(&mut self, node: &str) {
         self.play(&format!("kill {node}"));
     }
 
-    /// Starts the Cluster service of a node again.
+    /// Restarts a node's Cluster service.
     #[track_caller]
     pub fn start(&mut self, node: &str) {
         self.play(&format!("start {node}"));
@@ -303,7 +303,7 @@ impl Cluster {
         self.backstage.borrow_mut().set_fault(id, entry.name(), Some((fault, once)));
     }
 
-    /// Any line of a scenario that can stand after `begin`, such as `pause n1 drain` or `until event 1135 at n1`.
+    /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain` or `until event 1135 at n1`.
     #[track_caller]
     pub fn play(&mut self, line: &str) {
         let kind = match parse_line(line, self.names()) {
@@ -325,7 +325,7 @@ impl Cluster {
 
     // ---- time ----
 
-    /// Lets the time of the cluster pass. It costs next to nothing.
+    /// Advances virtual time, at almost no cost.
     #[track_caller]
     pub fn pass(&mut self, time: Duration) {
         let span = Millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
@@ -336,8 +336,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until a resource is online, and not only believed to be: a node that has just died is missed after a while. Fails
-    /// after [`WITHIN`], like all that wait here.
+    /// Waits until a resource is actually online, not just reported as such: a dead node takes time to detect. Like all
+    /// waits here, it fails after [`WITHIN`].
     #[track_caller]
     pub fn until_online(&mut self, resource: &str) {
         self.wait(WITHIN, &format!("'{resource}' is not Online"), |cluster| {
@@ -353,13 +353,13 @@ impl Cluster {
         machine.and_then(|machine| machine.instances.get(&id)).is_some_and(|instance| instance.is_online)
     }
 
-    /// Waits, for [`WITHIN`] at most, until a resource has failed for good: its restarts are used up, and no other node can help.
+    /// Waits up to [`WITHIN`] for a resource to fail permanently: no restarts remain and no other node can take it.
     #[track_caller]
     pub fn until_failed(&mut self, resource: &str) {
         self.until_state(resource, "Failed");
     }
 
-    /// Waits, for [`WITHIN`] at most, until a resource has a state, in the words of clients: `Online`, `Offline`, `Failed`,
+    /// Waits up to [`WITHIN`] for a resource to reach a state, named as clients see it: `Online`, `Offline`, `Failed`,
     /// `OnlinePending`...
     #[track_caller]
     pub fn until_state(&mut self, resource: &str, state: &str) {
@@ -367,7 +367,7 @@ impl Cluster {
         self.wait(WITHIN, &format!("'{resource}' is not {state}"), |cluster| cluster.state(resource) == state);
     }
 
-    /// Waits until something is true, for [`WITHIN`] at most. `what` says what is wrong when it never is.
+    /// Waits up to [`WITHIN`] for a condition. `what` is the failure message on timeout.
     #[track_caller]
     pub fn until(&mut self, what: &str, is_true: impl FnMut(&mut Cluster) -> bool) {
         self.wait(WITHIN, what, is_true);
@@ -388,7 +388,7 @@ impl Cluster {
 
     // ---- what is true ----
 
-    /// The state of a resource, in the words of clients.
+    /// A resource's state, named as clients see it.
     #[must_use]
     #[track_caller]
     pub fn state(&self, resource: &str) -> &'static str {
@@ -403,7 +403,7 @@ impl Cluster {
         self.state_now().node_name(self.owner_id(resource))
     }
 
-    /// Why a resource has failed, in the words of its type if it has logged an error; empty when it has not, or was restarted.
+    /// Why a resource failed, quoting its type's logged error, if any. Empty if it has not failed or was restarted.
     #[must_use]
     #[track_caller]
     pub fn reason(&self, resource: &str) -> String {
@@ -419,7 +419,7 @@ impl Cluster {
         self.stage.entries().iter().filter(is_it).count()
     }
 
-    /// Which entry points of a resource were called, and where, in order. Polls and control codes are among them.
+    /// A resource's entry point calls and their nodes, in order, including polls and control codes.
     #[must_use]
     #[track_caller]
     pub fn calls(&self, resource: &str) -> Vec<Called> {
@@ -427,14 +427,14 @@ impl Cluster {
         self.backstage.borrow().calls.iter().filter(|(of, _)| *of == id).map(|(_, called)| called.clone()).collect()
     }
 
-    /// What happened so far, line by line: what the test did, what the cluster told and why, what the library wrote.
+    /// The log so far: the test's actions, the cluster's notices with their reasons, and the library's output.
     #[must_use]
     pub fn log(&self) -> String {
         let lines = self.stage.entries().iter().flat_map(Entry::lines);
         lines.map(|line| line + "\n").collect()
     }
 
-    /// A line of the log contains this text.
+    /// Whether a log line contains this text.
     #[must_use]
     pub fn has_logged(&self, text: &str) -> bool {
         self.log().lines().any(|line| line.contains(text))

@@ -89,7 +89,7 @@ pub enum EntryPoint {
 }
 
 impl EntryPoint {
-    /// As it is called in the interface and in the log.
+    /// Its name in the interface and the log.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

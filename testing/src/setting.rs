@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use resapi::Value;
 
-/// Something that can be the value of a property.
+/// A type usable as a property value.
 pub trait Setting {
-    /// As the cluster keeps it.
+    /// The value as stored.
     fn value(self) -> Value;
 }
 

@@ -29,21 +29,21 @@ const NODES: u32 = 3;
 /// In a line: the folder of the story.
 const DIR: &str = "{dir}";
 
-/// A line of a story that did not come true, or cannot be understood.
+/// A story line that failed or could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// Counted from 1.
     pub line: usize,
-    /// As it was written.
+    /// The line's text.
     pub written: String,
     /// What is wrong, and the log.
     pub text: String,
 }
 
-/// Plays a story with the types of a library, and answers with its log.
+/// Runs a story against a library's types and returns the log.
 ///
 /// # Errors
-/// The first line that went wrong. What a library does to the process that loads it is its own affair.
+/// The first line that failed. The calling process is not protected from the library it loads.
 pub fn play(text: &str, types: &[String], library: &Path, patience: Duration) -> Result<String, Failure> {
     let folder = Folder::new().map_err(|error| Failure { line: 1, written: String::new(), text: error.to_string() })?;
     let mut cluster: Option<Cluster> = None;

@@ -13,7 +13,7 @@ const LINE_END: &str = "\r\n";
 /// Bytes are broken into lines of about this many characters, as the registry editor does.
 const LINE_CHARS: usize = 80;
 
-/// The key at `path` with all that is below it, as `.reg` text. A path without a key gives a text without keys.
+/// The key at `path` and its subtree, as `.reg` text. If the key does not exist, the text has no keys.
 ///
 /// Keys and values come in the order of the hive, so equal hives give equal texts.
 pub fn export(hive: &Hive, path: &str) -> String {

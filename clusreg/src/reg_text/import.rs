@@ -8,9 +8,9 @@ use crate::value::{Value, ValueType};
 
 /// Turns `.reg` text into a batch that is relative to the root.
 ///
-/// `[key]` creates or opens a key and its values follow; `[-key]` deletes a key with all below it; `"name"=-` deletes a
-/// value. Keys must be below `HKEY_LOCAL_MACHINE\Cluster`. Names and sizes are checked here already, so that the
-/// message can name the line. Never panics, whatever the text.
+/// `[key]` creates or opens a key and its values follow; `[-key]` deletes a key and its subtree; `"name"=-` deletes a
+/// value. Keys must be below `HKEY_LOCAL_MACHINE\Cluster`. Names and sizes are checked here, so that the message can
+/// name the line. Never panics, whatever the text.
 pub fn import(text: &str) -> Result<Batch, RegTextError> {
     if text.len() > limits::REG_TEXT_BYTES {
         let problem = format!("the text has {} bytes; split it, {} is the limit", text.len(), limits::REG_TEXT_BYTES);

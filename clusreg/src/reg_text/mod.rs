@@ -27,7 +27,7 @@ const ROOTS: [&str; 2] = ["HKEY_LOCAL_MACHINE\\Cluster", "HKLM\\Cluster"];
 pub struct RegTextError {
     /// The line, counted from 1.
     pub line: usize,
-    /// What is wrong there and what would be right.
+    /// What is wrong and how to fix it.
     pub problem: String,
 }
 
@@ -43,7 +43,7 @@ impl RegTextError {
     }
 }
 
-/// The text of a `.reg` file: UTF-16 with a byte order mark, as the registry editor writes it, or UTF-8.
+/// Decodes a `.reg` file: UTF-16 with a byte order mark, as the registry editor writes it, or UTF-8.
 pub fn decode(file: &[u8]) -> Result<String, RegTextError> {
     if let Some(utf16) = file.strip_prefix(&[0xFF, 0xFE]) {
         let units: Vec<u16> =
@@ -60,7 +60,7 @@ pub fn decode(file: &[u8]) -> Result<String, RegTextError> {
     })
 }
 
-/// A `.reg` text as the registry editor of Windows wants it in a file: UTF-16, little endian, with a byte order mark.
+/// Encodes `.reg` text for the Windows registry editor: UTF-16, little endian, with a byte order mark.
 pub fn encode(text: &str) -> Vec<u8> {
     std::iter::once(0xFEFF).chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect()
 }

@@ -6,7 +6,7 @@ use std::ops::BitOr;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// Values in order, each once.
+/// A sorted set.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct VecSet<T>(Vec<T>);
@@ -23,7 +23,7 @@ impl<T> VecSet<T> {
         self.0.clear();
     }
 
-    /// Removes the values that are not wanted.
+    /// Keeps only the matching values.
     pub fn retain(&mut self, is_wanted: impl FnMut(&T) -> bool) {
         self.0.retain(is_wanted);
     }
@@ -60,23 +60,23 @@ impl<T: Ord> VecSet<T> {
         self.find(value).map(|at| self.0.remove(at)).is_ok()
     }
 
-    /// What the other one lacks, in order.
+    /// Values only in this set, in order.
     pub fn difference<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a T> + Clone {
         self.iter().filter(|value| !other.contains(value))
     }
 
-    /// What both have, in order.
+    /// Common values, in order.
     pub fn intersection<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a T> + Clone {
         self.iter().filter(|value| other.contains(value))
     }
 
-    /// Has the other one none of them?
+    /// Whether the sets share no value.
     #[must_use]
     pub fn is_disjoint(&self, other: &Self) -> bool {
         self.intersection(other).next().is_none()
     }
 
-    /// Has the other one all of them?
+    /// Whether this set is a subset.
     #[must_use]
     pub fn is_subset(&self, other: &Self) -> bool {
         self.difference(other).next().is_none()

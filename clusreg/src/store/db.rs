@@ -58,7 +58,7 @@ pub type Record = (Vec<u8>, Vec<u8>);
 /// One change of a record, for [`Db::write`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TreeOp {
-    /// The tree; it comes into being with its first record.
+    /// The tree; it is created with its first record.
     pub tree: String,
     /// The key of the record; it may be empty.
     pub key: Vec<u8>,
@@ -72,13 +72,13 @@ impl TreeOp {
         TreeOp { tree: tree.into(), key: key.into(), value: Some(value.into()) }
     }
 
-    /// Deletes a record; one that is missing is fine.
+    /// Deletes a record if it exists.
     pub fn delete(tree: impl Into<String>, key: impl Into<Vec<u8>>) -> TreeOp {
         TreeOp { tree: tree.into(), key: key.into(), value: None }
     }
 }
 
-/// An open store. Copies are handles of the same store, which is closed when the last one is dropped.
+/// An open store. Clones are handles to the same store, which is closed when the last one is dropped.
 #[derive(Clone)]
 pub struct Db {
     inner: Arc<Inner>,
@@ -135,10 +135,10 @@ impl Db {
         &self.inner.folder
     }
 
-    /// Writes all of these or none, in any trees. Of two for the same record the later counts.
+    /// Writes these atomically, across any trees. The last write to a record wins.
     ///
-    /// What is written is seen by the next read, and is safe only after [`Db::flush`]. After a crash a prefix of the
-    /// writes is there, each one whole.
+    /// Writes are visible to the next read, but durable only after [`Db::flush`]. A crash preserves a prefix of the
+    /// writes, each one complete.
     pub fn write(&self, ops: &[TreeOp]) -> Result<(), StoreError> {
         let mut last = BTreeMap::new();
         for op in ops {
@@ -156,9 +156,9 @@ impl Db {
         result
     }
 
-    /// Makes everything written so far safe, also from a loss of power. Takes as long as the disk does.
+    /// Makes all writes so far durable, even across a power failure. Blocks on the disk.
     ///
-    /// When this fails, nobody knows what is on the disk, so the store takes nothing more until it is opened again.
+    /// If this fails, the on-disk state is unknown, so the store rejects writes until it is reopened.
     pub fn flush(&self) -> Result<(), StoreError> {
         let mut progress = self.running()?;
         let result = self.flush_to_disk().and_then(|()| self.take_note(&progress));

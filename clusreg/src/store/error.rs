@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-/// A failure of the store. Every message names the folder or file and the way out.
+/// A failure of the store. Every message names the folder or file and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StoreError {
     /// Another process has the store open.
     #[error("the store in {folder} is in use by another process; stop that one first, or use another folder", folder = .folder.display())]
     InUse { folder: PathBuf },
-    /// What is on the disk is not what was written.
+    /// The data on disk is corrupt.
     #[error("the store in {folder} is damaged ({what})", folder = .folder.display())]
     Damaged {
         folder: PathBuf,
@@ -33,13 +33,12 @@ pub enum StoreError {
     Io {
         /// The file or folder.
         path: PathBuf,
-        /// What was being done, "opening" for example.
+        /// The operation, such as "opening".
         doing: &'static str,
-        /// What the operating system said.
+        /// The operating system's error.
         reason: String,
     },
-    /// A write or a flush failed before, so nobody knows what is on the disk. The store takes no more until it is
-    /// opened again.
+    /// An earlier write or flush failed, so the on-disk state is unknown. The store rejects writes until reopened.
     #[error("the store in {folder} stopped after a failure ({reason}); remove the cause and start the node again", folder = .folder.display())]
     Stopped {
         folder: PathBuf,

@@ -11,14 +11,14 @@ use crate::reg_text;
 
 /// Writes the hive as `.reg` text (UTF-8) to `file`, whose folder must exist.
 ///
-/// Called by the owner of a store now and then, and before anything risky. The text goes to `file` with `.tmp` added,
-/// and takes the place of `file` when it is safely on the disk; a crash leaves the old file or the new one.
+/// The store's owner calls this periodically and before risky operations. The text is written to `file` plus `.tmp`,
+/// which replaces `file` once durable; a crash leaves either the old file or the new one.
 pub fn export_to(hive: &Hive, file: &Path) -> Result<(), StoreError> {
     replace_file(file, reg_text::export(hive, "").as_bytes())
 }
 
-/// Reads a file written by [`export_to`], or by the registry editor of Windows. Applied to an empty hive, the batch
-/// gives the hive that was exported, apart from the times of last writes.
+/// Reads a file written by [`export_to`], or by the Windows registry editor. Applied to an empty hive, the batch gives
+/// the hive that was exported, apart from last write times.
 pub fn import_from(file: &Path) -> Result<Batch, StoreError> {
     let bytes = std::fs::read(file).map_err(io_error("reading", file))?;
     let batch = reg_text::decode(&bytes).and_then(|text| reg_text::import(&text));

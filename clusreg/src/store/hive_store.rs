@@ -79,7 +79,7 @@ impl HiveStore {
         Ok((store, hive))
     }
 
-    /// The store below, for records beside the hive.
+    /// The underlying store, for non-hive records.
     pub fn db(&self) -> &Db {
         &self.db
     }
@@ -89,22 +89,22 @@ impl HiveStore {
         &self.written
     }
 
-    /// Writes what changed since the last time; safe when it returns, also from a loss of power.
+    /// Writes the changes since the last write. Durable on return, even across a power failure.
     ///
     /// After an error the hive on the disk is the old one or the new one, and the store must be opened again.
     pub fn commit(&mut self, hive: &Hive) -> Result<(), StoreError> {
         self.commit_with(hive, &[])
     }
 
-    /// [`HiveStore::commit`] with records of the caller in the same atomic write, such as the index of the last
-    /// applied log entry. Those must not be in [`HIVE_TREE`].
+    /// [`HiveStore::commit`] with the caller's records in the same atomic write, such as the index of the last applied
+    /// log entry. Those must not be in [`HIVE_TREE`].
     pub fn commit_with(&mut self, hive: &Hive, own: &[TreeOp]) -> Result<(), StoreError> {
         self.write_with(hive, own)?;
         self.db.flush()
     }
 
-    /// As [`HiveStore::commit_with`] without the flush: for a caller whose log brings the change back after a crash,
-    /// and who flushes at snapshots only.
+    /// As [`HiveStore::commit_with`] without the flush: for a caller whose log replays the change after a crash, and
+    /// who flushes at snapshots only.
     pub fn write_with(&mut self, hive: &Hive, own: &[TreeOp]) -> Result<(), StoreError> {
         let (mut ops, seal) = self.changes(hive);
         ops.extend_from_slice(own);
@@ -113,13 +113,13 @@ impl HiveStore {
         Ok(())
     }
 
-    /// What has to be written to bring the store to `hive`, for a caller who writes it together with own records by
-    /// [`Db::write`]. Follow a successful write with [`HiveStore::wrote`], with the same hive.
+    /// The operations that bring the store to `hive`, for a caller that passes them to [`Db::write`] with its own
+    /// records. After a successful write, call [`HiveStore::wrote`] with the same hive.
     pub fn ops(&self, hive: &Hive) -> Vec<TreeOp> {
         self.changes(hive).0
     }
 
-    /// Says that the operations of [`HiveStore::ops`] for this hive have been written.
+    /// Marks the operations from [`HiveStore::ops`] for this hive as written.
     pub fn wrote(&mut self, hive: &Hive) {
         self.seal = self.changes(hive).1;
         self.written = hive.clone();

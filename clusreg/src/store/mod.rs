@@ -27,7 +27,7 @@ pub const TREE_NAME_BYTES: usize = 64;
 /// Longest key of a record, in bytes: enough for the longest path of a registry key.
 pub const RECORD_KEY_BYTES: usize = 3 * crate::limits::PATH_CHARS + 16;
 
-/// Largest record, in bytes: a batch of the largest size, with room around it.
+/// Largest record, in bytes: a batch of the largest size, plus headroom.
 pub const RECORD_BYTES: usize = crate::limits::BATCH_BYTES + (16 << 20);
 
 /// 64-bit FNV-1a: tells accidental damage, not malice.

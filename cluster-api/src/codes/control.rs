@@ -24,8 +24,8 @@ pub const fn is_modify(code: u32) -> bool {
     code & (1 << 22) != 0
 }
 
-/// True when the code is certain to change nothing, so that it may be sent again when nobody knows what became of it. Codes
-/// that a library has made up (bit 23) may do anything.
+/// True if the code is known to be read-only, so it can be retried after an unknown outcome. Library-defined codes (bit
+/// 23) may do anything.
 pub const fn only_reads(code: u32) -> bool {
     const READ: u32 = 1;
     code & 3 == READ && !is_modify(code) && !is_internal(code) && code & (1 << 23) == 0

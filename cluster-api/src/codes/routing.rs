@@ -7,20 +7,20 @@
 
 use super::control::*;
 
-/// Where the answer to a control code comes from.
+/// Which component handles a control code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Route {
     /// The Cluster service; no library ever sees the code.
     Service,
-    /// The library, and when it answers 1, this.
+    /// The library, with a fallback if it returns 1.
     Library(Fallback),
-    /// Nobody: a client hears 1. The service itself sends the code to libraries, which need not answer.
+    /// Clients get 1. The service itself sends the code to libraries, which need not handle it.
     Notification,
-    /// Nobody, and nobody sends it either: a library must not support it.
+    /// Never handled or sent: a library must not support it.
     Nobody,
 }
 
-/// What becomes of a code that a library has left alone.
+/// The fallback for a code that a library does not handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Fallback {
     /// The monitor processes it: private properties, class, characteristics, flags.
@@ -29,7 +29,7 @@ pub enum Fallback {
     Service,
     /// Success without any effect: `UNKNOWN`.
     Success,
-    /// There is no default: the client hears 1.
+    /// There is no default: the client gets 1.
     None,
 }
 
@@ -62,7 +62,7 @@ const LAST_COMMON: u32 = 0x69;
 const RESOURCE_OBJECT: u32 = 1;
 const TYPE_OBJECT: u32 = 2;
 
-/// Who answers `code`.
+/// Who handles `code`.
 pub fn route(code: u32) -> Route {
     if matches!(code, CLUSCTL_RESOURCE_FORCE_QUORUM | CLUSCTL_RESOURCE_INITIALIZE) {
         return Route::Nobody;

@@ -11,7 +11,7 @@ const VERSION: u32 = 1;
 /// Reads a batch.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Why it is malformed.
 pub fn parse(bytes: &[u8]) -> Result<Vec<RegCommand>, &'static str> {
     let mut at = 0_usize;
     let mut take = |count: usize| {

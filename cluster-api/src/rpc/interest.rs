@@ -20,25 +20,25 @@ const VALUE_DELETED: u32 = 6;
 /// What a registration listens to.
 #[derive(Clone, Debug)]
 pub enum Filter {
-    /// Bits of version 1.
+    /// Version 1 bits.
     Classic(u32),
-    /// An object type with bits of version 2.
+    /// An object type with version 2 bits.
     Modern {
         /// `CLUSTER_OBJECT_TYPE`.
         object_type: u32,
-        /// Bits of the filter of that type.
+        /// That type's filter bits.
         flags: u64,
     },
 }
 
-/// Whose events.
+/// Event scope.
 #[derive(Clone, Debug)]
 pub enum Scope {
-    /// Those of all objects of the cluster.
+    /// All objects in the cluster.
     All,
-    /// Those of one object.
+    /// One object.
     One(Id),
-    /// Those of a key; `true`: and of the keys below.
+    /// A key, including its subtree if `true`.
     Key(String, bool),
 }
 
@@ -50,7 +50,7 @@ pub struct Interest {
 }
 
 impl Interest {
-    /// The event as this registration hears it; `None` when it does not want it.
+    /// The event as delivered to this registration; `None` if it is filtered out.
     #[must_use]
     pub fn heard(&self, event: &Event) -> Option<Event> {
         let name = match &self.scope {
@@ -115,7 +115,7 @@ fn relative(base: &str, path: &str) -> Option<String> {
 }
 
 impl KeyChange {
-    /// The change as the commands of a batch notification, relative to a key; none when it is elsewhere.
+    /// The change as batch notification commands relative to a key; empty if it is outside that key.
     #[must_use]
     pub fn below(&self, base: &str) -> Vec<RegCommand> {
         let Some(key) = relative(base, &self.path) else { return Vec::new() };

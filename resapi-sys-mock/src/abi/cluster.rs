@@ -44,17 +44,17 @@ handles! {
     HNETINTERFACEENUM
     /// An enumeration of group sets.
     HGROUPSETENUM
-    /// A batch of changes of the registry.
+    /// A registry write batch.
     HREGBATCH
-    /// A batch of reads of the registry.
+    /// A registry read batch.
     HREGREADBATCH
-    /// The answers to a batch of reads.
+    /// The results of a read batch.
     HREGREADBATCHREPLY
-    /// A port for notifications of batches.
+    /// A batch notification port.
     HREGBATCHPORT
-    /// One notification of a batch.
+    /// A batch notification.
     HREGBATCHNOTIFICATION
-    /// A provider of encryption for checkpoints.
+    /// A checkpoint encryption provider.
     HCLUSCRYPTPROVIDER
     /// A service of the service control manager.
     SC_HANDLE
@@ -64,17 +64,17 @@ handles! {
 pub const INVALID_HANDLE_VALUE: HANDLE = usize::MAX as HANDLE;
 /// Wait for ever.
 pub const INFINITE: u32 = u32::MAX;
-/// OpenClusterEx: may read.
+/// OpenClusterEx: read access.
 pub const GENERIC_READ: u32 = 0x8000_0000;
-/// OpenClusterEx: may do everything.
+/// OpenClusterEx: full access.
 pub const GENERIC_ALL: u32 = 0x1000_0000;
-/// OpenClusterEx: as much as there is.
+/// OpenClusterEx: maximum access.
 pub const MAXIMUM_ALLOWED: u32 = 0x0200_0000;
 /// Granted: reading.
 pub const CLUSAPI_READ_ACCESS: u32 = 1;
 /// Granted: changing.
 pub const CLUSAPI_CHANGE_ACCESS: u32 = 2;
-/// OfflineClusterResourceEx: the resource is terminated, not asked.
+/// OfflineClusterResourceEx: forcibly terminate the resource.
 pub const CLUSAPI_RESOURCE_OFFLINE_FORCE_WITH_TERMINATION: u32 = 2;
 
 /// Declares plain structures.
@@ -90,7 +90,7 @@ macro_rules! structures {
 }
 
 structures! {
-    /// What GetClusterInformation tells of the version; `dwVersionInfoSize` is set by the caller.
+    /// Version information from GetClusterInformation; `dwVersionInfoSize` is set by the caller.
     CLUSTERVERSIONINFO {
         dwVersionInfoSize: u32, MajorVersion: u16, MinorVersion: u16, BuildNumber: u16, szVendorId: [WCHAR; 64],
         szCSDVersion: [WCHAR; 64], dwClusterHighestVersion: u32, dwClusterLowestVersion: u32, dwFlags: u32,
@@ -118,7 +118,7 @@ structures! {
     NOTIFY_FILTER_AND_TYPE { dwObjectType: u32, FilterFlags: i64 }
     /// One command of a batch notification.
     CLUSTER_BATCH_COMMAND { Command: i32, dwOptions: u32, wzName: LPCWSTR, lpData: *const u8, cbData: u32 }
-    /// One answer to a batch of reads.
+    /// One result of a read batch.
     CLUSTER_READ_BATCH_COMMAND {
         Command: i32, dwOptions: u32, wzSubkeyName: LPCWSTR, wzValueName: LPCWSTR, lpData: *const u8, cbData: u32,
     }
@@ -137,11 +137,11 @@ structures! {
         __padding__EpochVtable: u64, __padding__Epoch_DateTimeVtable: u64, Epoch_DateTime_ticks: u64, Epoch_Value: i32,
         __padding__BoundryEpoch: u32, Sequence: i32, __padding__BoundrySequence: u32,
     }
-    /// 128 bits that name something.
+    /// A 128-bit identifier.
     GUID { data1: u32, data2: u16, data3: u16, data4: [u8; 8] }
 }
 
-/// Asked for a reason when a function without one is called.
+/// Supplies a reason when a function without one is called.
 pub type PCLUSAPI_PFN_REASON_HANDLER = Option<
     unsafe extern "system" fn(
         lpParameter: *mut c_void,
@@ -150,7 +150,7 @@ pub type PCLUSAPI_PFN_REASON_HANDLER = Option<
         cchReason: *mut u32,
     ) -> u32,
 >;
-/// Told how the making of a cluster goes on.
+/// Receives cluster creation progress.
 pub type PCLUSTER_SETUP_PROGRESS_CALLBACK = Option<
     unsafe extern "system" fn(
         pvCallbackArg: *mut c_void,
@@ -162,7 +162,7 @@ pub type PCLUSTER_SETUP_PROGRESS_CALLBACK = Option<
         dwStatus: u32,
     ) -> BOOL,
 >;
-/// Told how a change of the functional level goes on.
+/// Receives functional level upgrade progress.
 pub type PCLUSTER_UPGRADE_PROGRESS_CALLBACK =
     Option<unsafe extern "system" fn(pvCallbackArg: *mut c_void, eUpgradePhase: i32) -> BOOL>;
 /// Called for each resource of ResUtilEnumResources.

@@ -165,7 +165,7 @@ constants! {
 }
 
 constants! {
-    /// Names and numbers of what a monitor does.
+    /// Names and numbers of monitor states.
     MONITOR_STATES: RESOURCE_MONITOR_STATE {
         RmonInitializing = 0, "Starting.";
         RmonIdle = 1, "Waiting.";
@@ -186,7 +186,7 @@ constants! {
     }
 }
 
-/// The tables above of what the C headers have as well: all but the states of a monitor, which no author sees.
+/// The tables above that the C headers also define: all but the monitor states, which no author sees.
 pub const HEADER_TABLES: [&[(&str, i64)]; 10] = [
     VERSIONS,
     RESOURCE_STATES,
@@ -200,11 +200,11 @@ pub const HEADER_TABLES: [&[(&str, i64)]; 10] = [
     STATE_CHANGE_REASONS,
 ];
 
-/// Reading rights of a registry key.
+/// Read access to a registry key.
 pub const KEY_READ: REGSAM = 0x20019;
-/// Writing rights of a registry key.
+/// Write access to a registry key.
 pub const KEY_WRITE: REGSAM = 0x20006;
-/// All rights of a registry key.
+/// Full access to a registry key.
 pub const KEY_ALL_ACCESS: REGSAM = 0xF003F;
 /// `ClusterRegCreateKey` made a new key.
 pub const REG_CREATED_NEW_KEY: u32 = 1;
@@ -220,7 +220,7 @@ pub const REG_EXPAND_SZ: u32 = 2;
 pub const REG_BINARY: u32 = 3;
 /// 32-bit number, little endian.
 pub const REG_DWORD: u32 = 4;
-/// List of texts, each NUL-terminated, with one more NUL at the end.
+/// List of NUL-terminated strings, with one more NUL at the end.
 pub const REG_MULTI_SZ: u32 = 7;
 /// 64-bit number, little endian.
 pub const REG_QWORD: u32 = 11;

@@ -55,7 +55,7 @@ pub type POPEN_V2_ROUTINE = Option<
 >;
 /// `Close`: ends an instance.
 pub type PCLOSE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID)>;
-/// `Online`: 0, 997 (a worker goes on), 5006 or an error.
+/// `Online`: 0, 997 (pending), 5006 or an error.
 pub type PONLINE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID, EventHandle: *mut HANDLE) -> u32>;
 /// `Online` of V2: with flags and a property list.
 pub type PONLINE_V2_ROUTINE = Option<
@@ -68,7 +68,7 @@ pub type PONLINE_V2_ROUTINE = Option<
         Reserved: u32,
     ) -> u32,
 >;
-/// `Offline`: 0, 997 (a worker goes on) or an error.
+/// `Offline`: 0, 997 (pending) or an error.
 pub type POFFLINE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID) -> u32>;
 /// `Offline` of V2: with the destination of a move, flags and a property list.
 pub type POFFLINE_V2_ROUTINE = Option<
@@ -83,9 +83,9 @@ pub type POFFLINE_V2_ROUTINE = Option<
 >;
 /// `Terminate`: stop at once; may overlap any other call of the instance.
 pub type PTERMINATE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID)>;
-/// `LooksAlive`: the quick look.
+/// `LooksAlive`: the quick check.
 pub type PLOOKS_ALIVE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID) -> BOOL>;
-/// `IsAlive`: the thorough look; FALSE fails the resource.
+/// `IsAlive`: the thorough check; FALSE fails the resource.
 pub type PIS_ALIVE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID) -> BOOL>;
 /// Callback given to `Arbitrate`: the defended quorum was lost.
 pub type PQUORUM_RESOURCE_LOST = Option<unsafe extern "system" fn(Resource: RESOURCE_HANDLE)>;
@@ -118,7 +118,7 @@ pub type PRESOURCE_TYPE_CONTROL_ROUTINE = Option<
         BytesReturned: *mut u32,
     ) -> u32,
 >;
-/// `Cancel` (V2): give up a pending Online or Offline.
+/// `Cancel` (V2): abort a pending Online or Offline.
 pub type PCANCEL_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID, CancelFlags_RESERVED: u32) -> u32>;
 /// `BeginResourceControl` (V3): may answer later through `EndControlCall`.
 pub type PBEGIN_RESCALL_ROUTINE = Option<

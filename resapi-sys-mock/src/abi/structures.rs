@@ -42,13 +42,13 @@ structures! {
     struct CLUSPROP_WORD { Base: CLUSPROP_VALUE, w: u16, }
     /// 32-bit number.
     struct CLUSPROP_DWORD { Base: CLUSPROP_VALUE, dw: u32, }
-    /// 32-bit number with sign.
+    /// Signed 32-bit number.
     struct CLUSPROP_LONG { Base: CLUSPROP_VALUE, l: i32, }
-    /// Text, or list of texts.
+    /// String or string list.
     struct CLUSPROP_SZ { Base: CLUSPROP_VALUE, sz: [WCHAR; 1], }
     /// 64-bit number.
     struct CLUSPROP_ULARGE_INTEGER { Base: CLUSPROP_VALUE, li: u64, }
-    /// 64-bit number with sign.
+    /// Signed 64-bit number.
     struct CLUSPROP_LARGE_INTEGER { Base: CLUSPROP_VALUE, li: i64, }
     /// Time.
     struct CLUSPROP_FILETIME { Base: CLUSPROP_VALUE, ft: FILETIME, }
@@ -56,7 +56,7 @@ structures! {
     struct CLUSPROP_RESOURCE_CLASS { Base: CLUSPROP_VALUE, rc: CLUSTER_RESOURCE_CLASS, }
     /// Class and subclass of a resource, as an entry of a value list.
     struct CLUSPROP_RESOURCE_CLASS_INFO { Base: CLUSPROP_VALUE, Base2: CLUS_RESOURCE_CLASS_INFO, }
-    /// Begin of a property list.
+    /// Start of a property list.
     struct CLUSPROP_LIST { nPropertyCount: u32, PropertyName: CLUSPROP_SZ, }
     /// Entry of the answer to GET_REQUIRED_DEPENDENCIES.
     union CLUSPROP_REQUIRED_DEPENDENCY { Value: CLUSPROP_VALUE, ResClass: CLUSPROP_RESOURCE_CLASS, ResTypeName: CLUSPROP_SZ, }
@@ -74,17 +74,17 @@ structures! {
     struct CLUS_NETNAME_VS_TOKEN_INFO { ProcessID: u32, DesiredAccess: u32, InheritHandle: BOOL, }
     /// Input of GET_OPERATION_CONTEXT.
     struct GET_OPERATION_CONTEXT_PARAMS { Size: u32, Version: u32, Type: i32, Priority: u32, }
-    /// What is left of the restarts of a resource.
+    /// A resource's remaining restarts.
     struct RESOURCE_FAILURE_INFO { dwRestartAttemptsRemaining: u32, dwRestartPeriodRemaining: u32, }
     /// Answer to GET_FAILURE_INFO of a resource.
     struct RESOURCE_FAILURE_INFO_BUFFER { dwVersion: u32, Info: RESOURCE_FAILURE_INFO, }
     /// Whether a failure is final.
     struct RESOURCE_TERMINAL_FAILURE_INFO_BUFFER { isTerminalFailure: BOOL, restartPeriodRemaining: u32, }
-    /// What is left of the failovers of a group.
+    /// A group's remaining failovers.
     struct GROUP_FAILURE_INFO { dwFailoverAttemptsRemaining: u32, dwFailoverPeriodRemaining: u32, }
     /// Answer to GET_FAILURE_INFO of a group.
     struct GROUP_FAILURE_INFO_BUFFER { dwVersion: u32, Info: GROUP_FAILURE_INFO, }
-    /// Default and range of a 64-bit property with sign.
+    /// Default and range of a signed 64-bit property.
     struct RESUTIL_LARGEINT_DATA { Default: i64, Minimum: i64, Maximum: i64, }
     /// Default and range of a 64-bit property.
     struct RESUTIL_ULARGEINT_DATA { Default: u64, Minimum: u64, Maximum: u64, }
@@ -104,9 +104,9 @@ pub struct RESUTIL_PROPERTY_ITEM {
     pub Format: u32,
     /// The default, by format.
     pub Anonymous: RESUTIL_PROPERTY_ITEM_0,
-    /// Least value; bytes of the default of a binary or list.
+    /// Minimum; for a binary or list, the default's byte size.
     pub Minimum: u32,
-    /// Greatest value.
+    /// Maximum value.
     pub Maximum: u32,
     /// `RESUTIL_PROPITEM_*`.
     pub Flags: u32,
@@ -118,13 +118,13 @@ pub struct RESUTIL_PROPERTY_ITEM {
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub union RESUTIL_PROPERTY_ITEM_0 {
-    /// As a number of pointer size.
+    /// As a pointer-sized number.
     pub DefaultPtr: usize,
     /// 32-bit number.
     pub Default: u32,
     /// Text or bytes.
     pub lpDefault: *mut c_void,
-    /// 64-bit number with sign.
+    /// Signed 64-bit number.
     pub LargeIntData: *mut RESUTIL_LARGEINT_DATA,
     /// 64-bit number.
     pub ULargeIntData: *mut RESUTIL_ULARGEINT_DATA,
@@ -134,9 +134,9 @@ pub union RESUTIL_PROPERTY_ITEM_0 {
 
 /// The property cannot be set.
 pub const RESUTIL_PROPITEM_READ_ONLY: u32 = 1;
-/// The property must be there.
+/// The property is required.
 pub const RESUTIL_PROPITEM_REQUIRED: u32 = 2;
-/// Range with sign.
+/// Signed range.
 pub const RESUTIL_PROPITEM_SIGNED: u32 = 4;
 /// Not stored.
 pub const RESUTIL_PROPITEM_IN_MEMORY: u32 = 8;

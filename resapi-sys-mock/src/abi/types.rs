@@ -15,7 +15,7 @@ pub type LPWSTR = *mut WCHAR;
 pub type DWORD = u32;
 /// 32-bit signed: the return type of the older `ClusterReg` functions.
 pub type LONG = i32;
-/// Four-byte truth value: 0 is FALSE, anything else TRUE.
+/// Four-byte boolean: 0 is FALSE, anything else TRUE.
 pub type BOOL = i32;
 /// Waitable or other kernel object. Opaque.
 pub type HANDLE = *mut c_void;
@@ -56,13 +56,13 @@ pub struct FILETIME {
 
 /// Status report of a V1 resource DLL, given to `SetResourceStatus` (reference 01.4).
 ///
-/// Sent from a worker after `Online` or `Offline` answered 997, until a final state was reported.
+/// Sent from a worker after `Online` or `Offline` returned 997, until a final state was reported.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RESOURCE_STATUS {
     /// The state reached.
     pub ResourceState: CLUSTER_RESOURCE_STATE,
-    /// Grows with every report while pending: an equal number is no news and does not restart the time-out.
+    /// Increases with each report while pending; an unchanged value does not restart the timeout.
     pub CheckPoint: u32,
     /// Documented as not used.
     pub WaitHint: u32,
@@ -133,7 +133,7 @@ pub struct CLUS_RESOURCE_CLASS_INFO {
 #[repr(C)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CLUSCTL_RESOURCE_STATE_CHANGE_REASON_STRUCT {
-    /// Bytes of this structure, 12.
+    /// Size in bytes: 12.
     pub dwSize: u32,
     /// `CLUSCTL_RESOURCE_STATE_CHANGE_REASON_VERSION_1`.
     pub dwVersion: u32,

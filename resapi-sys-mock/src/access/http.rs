@@ -27,10 +27,10 @@ pub fn authority(address: &str) -> &str {
     rest.split('/').next().unwrap_or(rest)
 }
 
-/// Connects; `limit` is how long each read and write may take.
+/// Connects; `limit` is the timeout for each read and write.
 ///
 /// # Errors
-/// When nobody answers there.
+/// If the connection fails.
 pub fn dial(address: &str, limit: Duration) -> Result<TcpStream> {
     let mut last = Error::from(ErrorKind::AddrNotAvailable);
     for address in authority(address).to_socket_addrs()? {
@@ -47,11 +47,11 @@ pub fn dial(address: &str, limit: Duration) -> Result<TcpStream> {
     Err(last)
 }
 
-/// Sends `GET path` with these headers and reads the head of the answer. `version` is 1.1, or 1.0 for a body that ends with
+/// Sends `GET path` with these headers and reads the response head. `version` is 1.1, or 1.0 for a body that ends with
 /// the connection and has no encoding.
 ///
 /// # Errors
-/// When the connection breaks, or the answer is no HTTP.
+/// If the connection breaks or the response is not HTTP.
 pub fn get(
     stream: &mut (impl Read + Write),
     address: &str,
@@ -93,7 +93,7 @@ impl Head {
         fields.into_iter().find(|(found, _)| found.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
     }
 
-    /// The body: as long as the head says, otherwise to the end of the connection.
+    /// Reads the body, up to the declared length or else the end of the connection.
     ///
     /// # Errors
     /// When the connection breaks.

@@ -28,7 +28,7 @@ use self::tls::{Connection, SCHEME};
 use self::whereabouts::own_path;
 use crate::rpc::PATH;
 
-/// Environment variable: the token to show, instead of the one that is found.
+/// Environment variable: a token that overrides the discovered one.
 pub const TOKEN_VARIABLE: &str = "CLUSTER_TOKEN";
 /// Header of a request: a nonce.
 pub const WORD_HEADER: &str = "x-wolfden-word";
@@ -36,7 +36,7 @@ pub const WORD_HEADER: &str = "x-wolfden-word";
 pub const FILE_HEADER: &str = "x-wolfden-token-file";
 /// Header of a refusal: the server's proof for the nonce.
 pub const PROOF_HEADER: &str = "x-wolfden-proof";
-/// Every token begins so. Nothing else is ever sent to a server as one, whatever file it names.
+/// The prefix of every token. Nothing without it is sent as a token, whatever file a server names.
 pub const TOKEN_START: &str = "wolfden-";
 
 /// The most characters of a token.
@@ -55,7 +55,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Compares two secrets. The time that it takes tells nothing about them, because their seals are compared.
+/// Compares two secrets by their MACs, so timing reveals nothing about them.
 pub fn is_same(a: &str, b: &str) -> bool {
     seal(a, "") == seal(b, "")
 }
@@ -71,12 +71,12 @@ pub fn is_token(text: &str) -> bool {
     text.starts_with(TOKEN_START) && text.len() <= MAX_TOKEN_CHARS && is_plain
 }
 
-/// The token for the cluster at an address: what [`TOKEN_VARIABLE`] says, otherwise found as described above. For an address on a
-/// network, `https://...`, it is that of the node on this computer: all nodes of a cluster have the same.
+/// The token for the cluster at an address: from [`TOKEN_VARIABLE`], or else discovered as described above. A network
+/// address (`https://...`) uses the local node's token, which all nodes of a cluster share.
 ///
 /// # Errors
 /// `PermissionDenied` when the cluster belongs to somebody else, or the server does not prove that it is the cluster;
-/// otherwise those of the connection.
+/// otherwise connection errors.
 pub fn token(address: &str) -> Result<String> {
     if let Some(token) = from_variable() {
         return Ok(token);
@@ -96,8 +96,8 @@ pub fn token(address: &str) -> Result<String> {
     })
 }
 
-/// A connection with the cluster at an address, and its token. It is shown to who has given the proof on this very connection, or has
-/// a certificate of the cluster, and to nobody who has come in between. `limit` is how long each read and write may take.
+/// Connects to the cluster at an address and returns its token. The token goes only to a peer that gave the proof on
+/// this connection or has a cluster certificate, never to an intermediary. `limit` is the read and write timeout.
 ///
 /// # Errors
 /// As [`token`].

@@ -23,10 +23,10 @@ use super::{TOKEN_START, hexadecimal};
 
 /// So many characters has a fingerprint: 128 bits.
 const FINGERPRINT_CHARS: usize = 32;
-/// Begins the address of a node on a network.
+/// The prefix of a node's network address.
 pub const SCHEME: &str = "https://";
 
-/// The fingerprint of an authority: of its public key, so that its certificate may be made anew. `None` for what is no
+/// The fingerprint of an authority's public key, so its certificate can be reissued. `None` if the input is not a
 /// certificate.
 pub fn fingerprint(authority: &CertificateDer<'_>) -> Option<String> {
     let mut roots = RootCertStore::empty();
@@ -36,12 +36,12 @@ pub fn fingerprint(authority: &CertificateDer<'_>) -> Option<String> {
     Some(text)
 }
 
-/// A token of the cluster with this authority. `own` are letters and digits that nobody else knows.
+/// A token for the cluster with this authority. `own` is an alphanumeric secret.
 pub fn token_of(fingerprint: &str, own: &str) -> String {
     format!("{TOKEN_START}{fingerprint}-{own}")
 }
 
-/// The authority that a token names; `None` for one of a cluster on a single machine.
+/// The authority that a token names; `None` for a single-machine cluster.
 pub fn authority_of(token: &str) -> Option<&str> {
     let (fingerprint, _) = token.strip_prefix(TOKEN_START)?.split_once('-')?;
     (fingerprint.len() == FINGERPRINT_CHARS).then_some(fingerprint)
@@ -56,7 +56,7 @@ pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// How to talk to nodes whose certificates this authority has signed, without showing a certificate.
+/// Client configuration that trusts nodes certified by this authority and presents no certificate.
 pub fn client(fingerprint: &str) -> ClientConfig {
     trusting(&[fingerprint]).with_no_client_auth()
 }
@@ -121,19 +121,19 @@ impl ServerCertVerifier for OfAuthority {
     }
 }
 
-/// A connection with a node: plain on this computer, TLS with another one.
+/// A connection to a node: plain if local, TLS if remote.
 pub enum Connection {
     /// On loopback.
     Plain(TcpStream),
-    /// With a node of the cluster whose token was at hand.
+    /// To a node of the cluster that the token identifies.
     Secure(Box<StreamOwned<ClientConnection, TcpStream>>),
 }
 
 impl Connection {
-    /// Goes on over TLS; who answers has to be a node of the cluster with this authority.
+    /// Upgrades to TLS; the peer must be a node of the cluster with this authority.
     ///
     /// # Errors
-    /// When that is not so, or the connection breaks.
+    /// If it is not, or the connection breaks.
     pub fn secure(mut socket: TcpStream, authority: &str) -> io::Result<Connection> {
         let name = socket.peer_addr()?.ip().into();
         let mut tls = ClientConnection::new(Arc::new(client(authority)), name).map_err(io::Error::other)?;

@@ -9,7 +9,7 @@ pub const ENDPOINT_VARIABLE: &str = "CLUSTER_ENDPOINT";
 /// Instead of an address: this monitor has no cluster and must not look for one. Used for a library under test.
 pub const NO_CLUSTER: &str = "none";
 
-/// Where a cluster is unless something else is said: at this port of the computer.
+/// A cluster's default port.
 pub const DEFAULT_PORT: u16 = 7820;
 
 /// Whether this process was told that it has no cluster.

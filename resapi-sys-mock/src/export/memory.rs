@@ -27,7 +27,7 @@ unsafe extern "C" {
     fn free(block: *mut c_void);
 }
 
-/// So many bytes, uninitialized or zero; NULL when there are none. Zero bytes are a block as well.
+/// Allocates a block, uninitialized or zeroed; NULL if out of memory. A size of zero is valid.
 pub fn allocate(bytes: usize, zeroed: bool) -> *mut c_void {
     let bytes = bytes.max(1);
     // SAFETY: takes any size.
@@ -40,10 +40,10 @@ pub fn allocate(bytes: usize, zeroed: bool) -> *mut c_void {
     }
 }
 
-/// Gives a block back; NULL is fine.
+/// Frees a block; NULL is allowed.
 ///
 /// # Safety
-/// The block comes from [`allocate`], [`bytes`] or [`text`], and nobody uses it any more.
+/// The block comes from [`allocate`], [`bytes`] or [`text`], and is no longer in use.
 pub unsafe fn release(block: *mut c_void) {
     // SAFETY: the caller promised a block of this allocator, or NULL.
     #[cfg(windows)]

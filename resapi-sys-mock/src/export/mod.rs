@@ -22,21 +22,21 @@ use crate::codes::win32::ERROR_INTERNAL_ERROR;
 pub struct Export {
     /// Its exported name.
     pub name: &'static str,
-    /// Why it can only answer its documented error; empty when it does its work.
+    /// Why it always returns its documented error; empty if it is implemented.
     pub refuses: &'static str,
-    /// What it does less than on Windows; empty when there is nothing to say.
+    /// Its limitations compared with Windows; empty if none.
     pub note: &'static str,
-    /// Why it answers its documented error outside of Windows programs, among which it works; empty when it works everywhere or
-    /// nowhere.
+    /// Why it works only in Windows programs and returns its documented error elsewhere; empty if it works everywhere
+    /// or nowhere.
     pub refuses_elsewhere: &'static str,
 }
 
-/// What is particular to one library.
+/// Library-specific hooks.
 #[derive(Clone, Copy)]
 pub struct Exports {
-    /// May the function work? Called first, with its name.
+    /// May the function run? Called first, with its name.
     pub enter: fn(&'static str) -> Result<(), u32>,
-    /// The function is over; called after every `enter` that let it in.
+    /// Called on exit, after every successful `enter`.
     pub leave: fn(),
     /// Sets the last error of the calling thread.
     pub set_last_error: fn(u32),
@@ -44,7 +44,7 @@ pub struct Exports {
 
 /// How an exported function returns success or an error to C.
 pub trait Ending {
-    /// What the body answers.
+    /// The body's result.
     type Good;
     /// The C return type.
     type C;
@@ -118,9 +118,9 @@ pub fn run<E: Ending>(name: &'static str, door: &Exports, body: impl FnOnce() ->
 
 /// Exports functions and lists them in a table: `exports! { TABLE; fn Name(argument: Type) -> Ending { body } }`.
 ///
-/// `refuses "reason" fn` marks a function that only answers its documented error, `refuses_elsewhere "reason" fn` one that works
-/// among Windows programs only, `notes "what" fn` one that does less than on Windows. The calling crate has a `static DOOR: Exports`
-/// at `crate::DOOR`.
+/// `refuses "reason" fn` marks a function that only returns its documented error, `refuses_elsewhere "reason" fn` one
+/// that works only in Windows programs, `notes "what" fn` one that does less than on Windows. The calling crate has a
+/// `static DOOR: Exports` at `crate::DOOR`.
 // `crate` is the calling one on purpose: its `Exports`.
 #[allow(clippy::crate_in_macro_def)]
 #[macro_export]

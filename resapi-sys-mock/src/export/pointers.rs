@@ -7,7 +7,7 @@ use crate::abi::{DWORD, LPCWSTR, LPWSTR};
 use crate::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_MORE_DATA};
 use crate::wide;
 
-/// A text that must be there; NULL is 87.
+/// A required string; NULL is 87.
 ///
 /// # Safety
 /// NULL, or NUL-terminated UTF-16.
@@ -16,7 +16,7 @@ pub unsafe fn text(pointer: LPCWSTR) -> Result<String, u32> {
     unsafe { wide::read(pointer) }.ok_or(ERROR_INVALID_PARAMETER)
 }
 
-/// A text that may be missing; NULL is empty.
+/// An optional string; NULL is empty.
 ///
 /// # Safety
 /// As [`text`].
@@ -25,7 +25,7 @@ pub unsafe fn text_or_empty(pointer: LPCWSTR) -> String {
     unsafe { wide::read(pointer) }.unwrap_or_default()
 }
 
-/// A number or structure that must be there; NULL is 87.
+/// A required number or structure; NULL is 87.
 ///
 /// # Safety
 /// NULL, or readable.
@@ -53,7 +53,7 @@ pub fn need<T>(pointer: *const T) -> Result<(), u32> {
     if pointer.is_null() { Err(ERROR_INVALID_PARAMETER) } else { Ok(()) }
 }
 
-/// So many bytes; NULL is 87 unless there are none.
+/// A byte slice; NULL is 87 unless it is empty.
 ///
 /// # Safety
 /// NULL, or readable for `count` bytes.
@@ -66,7 +66,7 @@ pub unsafe fn bytes<'a>(pointer: *const u8, count: u32) -> Result<&'a [u8], u32>
     Ok(unsafe { std::slice::from_raw_parts(pointer, count as usize) })
 }
 
-/// So many values from an array; NULL is 87 unless there are none.
+/// Copies an array; NULL is 87 unless it is empty.
 ///
 /// # Safety
 /// NULL, or readable for `count` values.
@@ -79,8 +79,8 @@ pub unsafe fn array<T: Copy>(pointer: *const T, count: u32) -> Result<Vec<T>, u3
     Ok((0..count as usize).map(|index| unsafe { pointer.add(index).read_unaligned() }).collect())
 }
 
-/// Writes a text into a buffer: `*units` says how many characters it holds, the NUL included, and hears how many the text
-/// has, without the NUL. Too small is 234. Without a buffer only the length is told; without both nothing is done; a
+/// Writes a string to a buffer. `*units` gives the capacity in characters, including the NUL, and receives the length
+/// without it. Returns 234 if too small. With no buffer, only the length is reported; with neither, nothing happens; a
 /// buffer without `units` is 87.
 ///
 /// # Safety
@@ -105,8 +105,8 @@ pub unsafe fn put_text(buffer: LPWSTR, units: *mut DWORD, text: &str) -> Result<
     Ok(())
 }
 
-/// Writes bytes into a buffer of `room` bytes; `returned` hears how many there are. Too small is 234, also without a buffer
-/// when there is something to write.
+/// Writes bytes to a buffer of `room` bytes; `returned` receives their count. Returns 234 if the buffer is too small,
+/// or missing when there is data.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `room` bytes, `returned` is NULL or writable.
@@ -124,8 +124,8 @@ pub unsafe fn put_bytes(buffer: *mut u8, room: u32, returned: *mut DWORD, bytes:
     Ok(())
 }
 
-/// Writes a value of the registry: `*size` says how many bytes the buffer holds and hears how many the value has. Without a
-/// buffer only the size is told; a buffer without `size` is 87; too small is 234.
+/// Writes a registry value. `*size` gives the capacity in bytes and receives the value's size. With no buffer, only the
+/// size is reported; a buffer without `size` is 87; too small is 234.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `*size` bytes, `size` is NULL or readable and writable.

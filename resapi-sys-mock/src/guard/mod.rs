@@ -27,15 +27,15 @@ use std::sync::OnceLock;
 
 use crate::host::{Bound, HostTable};
 
-/// The export, of type [`crate::host::BIND_ROUTINE`], by which the monitor finds the library of the cluster API behind a
+/// The export, of type [`crate::host::BIND_ROUTINE`], by which the monitor finds the cluster API library behind a
 /// resource DLL.
 pub const CLUSAPI_EXPORT: &str = "WolfdenBindClusapi";
-/// The same for the library of resource utilities.
+/// The same for the resource utility library.
 pub const RESUTILS_EXPORT: &str = "WolfdenBindResutils";
 
 static MONITOR: OnceLock<Bound> = OnceLock::new();
 
-/// Takes the table of the monitor. Called by the two exports; the first table stays. Answers 0, 87 or 1306.
+/// Binds the monitor's table. Called by both exports; the first table wins. Returns 0, 87 or 1306.
 ///
 /// # Safety
 /// The promise of [`Bound::new`].
@@ -56,11 +56,11 @@ pub fn monitor() -> Option<&'static Bound> {
     MONITOR.get()
 }
 
-/// To be called first in every exported function. `Ok` in any process that is no monitor.
+/// Call this first in every exported function. Always `Ok` outside a monitor.
 ///
 /// # Errors
-/// The code that the function answers instead of working, when `CallGuard` of the resource type is `fail`, or when it is
-/// `deadlock` and the call has blocked for as long as DeadlockTimeout.
+/// The code that the function returns instead of running, when `CallGuard` of the resource type is `fail`, or when it
+/// is `deadlock` and the call has blocked for as long as DeadlockTimeout.
 pub fn enter(function: &str) -> Result<(), u32> {
     enter_control(function, 0)
 }
@@ -73,7 +73,7 @@ pub fn enter_control(function: &str, code: u32) -> Result<(), u32> {
     MONITOR.get().map_or(Ok(()), |monitor| monitor.guard_call(function, code))
 }
 
-/// Whose worker a thread is going to be. Taken on the thread that calls `ClusWorkerCreate`.
+/// Identifies a new worker's resource. Taken on the thread that calls `ClusWorkerCreate`.
 #[derive(Debug)]
 pub struct WorkerPass(u64);
 

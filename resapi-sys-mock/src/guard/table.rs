@@ -63,7 +63,7 @@ impl EntryPoint {
         }
     }
 
-    /// The entry point of a name.
+    /// Finds an entry point by name.
     pub fn of_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|entry| entry.name() == name)
     }
@@ -76,7 +76,7 @@ pub enum CallSite {
     EntryPoint(EntryPoint),
     /// On a worker made with `ClusWorkerCreate`.
     Worker,
-    /// On a thread that the library has made in another way. It holds nobody up, so it counts as a worker.
+    /// On a thread the library created some other way. It blocks nothing, so it counts as a worker.
     Other,
 }
 
@@ -91,7 +91,7 @@ impl CallSite {
     }
 }
 
-/// What the table says of a call.
+/// The table's rule for a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Usage {
     /// Never from a resource DLL, on any thread.
@@ -103,7 +103,7 @@ pub enum Usage {
 }
 
 impl Usage {
-    /// The word of the table.
+    /// The table's keyword.
     pub const fn word(self) -> &'static str {
         match self {
             Self::DoNotUse => "do-not-use",
@@ -145,8 +145,8 @@ pub struct Forbidden {
     pub usage: Usage,
 }
 
-/// Looks a call at a place up. `None`: allowed. `control` is the code of a control call, 0 for any other; the row of the
-/// code goes before that of the function.
+/// Checks a call at a call site; `None` means allowed. `control` is the control code, or 0 for other calls. The code's
+/// row takes precedence over the function's.
 pub fn verdict(function: &str, control: u32, place: CallSite) -> Option<Forbidden> {
     let of_code = (control != 0).then(|| code_row(control)).flatten();
     let of_function = || FUNCTIONS.iter().find(|(name, _)| *name == function);

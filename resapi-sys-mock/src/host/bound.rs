@@ -61,7 +61,7 @@ impl Bound {
         Ok(Self { table: known })
     }
 
-    /// Opens a key below another.
+    /// Opens a subkey.
     pub fn open_key(&self, key: usize, path: &str, access: u32) -> Result<usize, u32> {
         let function = self.table.ClusterRegOpenKey.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let path = wide::units(path);
@@ -71,7 +71,7 @@ impl Bound {
         Ok(opened as usize)
     }
 
-    /// Opens a key below another, creates what is missing.
+    /// Opens a subkey, creating any missing levels.
     pub fn create_key(&self, key: usize, path: &str, access: u32) -> Result<usize, u32> {
         let function = self.table.ClusterRegCreateKey.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let path = wide::units(path);
@@ -171,7 +171,7 @@ impl Bound {
         if is_closed == 0 { Err(ERROR_GEN_FAILURE) } else { Ok(()) }
     }
 
-    /// Path of a key of the host from the root. 6 for something that is none.
+    /// A host key's path from the root. 6 for an invalid key.
     pub fn key_path(&self, key: usize) -> Result<String, u32> {
         let function = self.table.KeyPath.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let mut path = vec![0u16; NAME_MAX_UNITS];
@@ -195,7 +195,7 @@ impl Bound {
         self.table.WorkerPass.map_or(0, |function| unsafe { function() })
     }
 
-    /// This thread is a worker from now on.
+    /// Marks this thread as a worker.
     pub fn worker_begins(&self, pass: u64) {
         if let Some(function) = self.table.WorkerBegins {
             // SAFETY: by the promise of `new`; the host checks the pass.
@@ -203,7 +203,7 @@ impl Bound {
         }
     }
 
-    /// This thread is no worker any more.
+    /// Clears this thread's worker mark.
     pub fn worker_ends(&self) {
         if let Some(function) = self.table.WorkerEnds {
             // SAFETY: by the promise of `new`.
@@ -211,7 +211,7 @@ impl Bound {
         }
     }
 
-    /// Leaves a reason for the caller of an entry point that can only return NULL.
+    /// Sets the error for the caller of an entry point that can only return NULL.
     pub fn set_last_error(&self, code: u32) {
         if let Some(function) = self.table.SetLastError {
             // SAFETY: by the promise of `new`.

@@ -26,7 +26,7 @@ pub const BIND_EXPORT: &str = "WolfdenBindHost";
 ///
 /// Version 2 appended the call guard, `GuardCall` and the three functions of workers, and `KeyPath`.
 pub const HOST_TABLE_VERSION: u32 = 2;
-/// Bytes of the table of version 1, the least that is accepted.
+/// Size of the version 1 table in bytes: the minimum accepted.
 pub const HOST_TABLE_V1_BYTES: usize = 8 + 12 * size_of::<usize>();
 
 /// Type of the export [`BIND_EXPORT`]: takes the table, which must live as long as the library is loaded.
@@ -42,7 +42,7 @@ macro_rules! host_table {
         #[derive(Clone, Copy, Debug)]
         #[allow(non_snake_case)]
         pub struct HostTable {
-            /// Bytes of the table as its maker knows it.
+            /// Table size in bytes, set by its creator.
             pub size: u32,
             /// [`HOST_TABLE_VERSION`].
             pub version: u32,
@@ -50,7 +50,7 @@ macro_rules! host_table {
         }
 
         impl HostTable {
-            /// A table without functions: every call through it answers 120 (not implemented).
+            /// A table without functions: every call through it returns 120 (not implemented).
             pub const EMPTY: Self = Self {
                 size: size_of::<Self>() as u32,
                 version: HOST_TABLE_VERSION,
@@ -61,9 +61,9 @@ macro_rules! host_table {
 }
 
 host_table! {
-    /// Opens a key below another; `""` opens the key itself once more. 2 when missing.
+    /// Opens a subkey; `""` reopens the key itself. 2 when missing.
     ClusterRegOpenKey: fn(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG;
-    /// Opens a key below another and creates what is missing.
+    /// Opens a subkey, creating any missing levels.
     ClusterRegCreateKey: fn(
         key: HKEY, sub_key: LPCWSTR, options: DWORD, access: REGSAM, security: *mut c_void, result: *mut HKEY,
         disposition: *mut DWORD
@@ -86,22 +86,22 @@ host_table! {
     ) -> LONG;
     /// Makes an event that the host can wait for. NULL on failure.
     CreateEvent: fn(security: *mut c_void, manual_reset: BOOL, initial_state: BOOL, name: LPCWSTR) -> HANDLE;
-    /// Signals an event. FALSE for something that is none.
+    /// Signals an event. FALSE for an invalid handle.
     SetEvent: fn(event: HANDLE) -> BOOL;
     /// Closes an event (on Windows `CloseHandle`).
     CloseEvent: fn(event: HANDLE) -> BOOL;
-    /// Error of a call that can only say NULL: `Open` sets it before it returns NULL.
+    /// Error of a call that can only return NULL: `Open` sets it before doing so.
     SetLastError: fn(code: DWORD);
-    /// Asks the call guard ([`crate::guard`]) before a function of the cluster API works. 0: go on; anything else is the
-    /// answer of the function. `control` is the code of a control call, otherwise 0.
+    /// Consults the call guard ([`crate::guard`]) before a cluster API function runs. 0 means proceed; anything else is
+    /// the function's result. `control` is the code of a control call, otherwise 0.
     GuardCall: fn(function: LPCWSTR, control: DWORD) -> DWORD;
     /// Names the resource whose entry point runs on this thread, for a worker that is about to be made; 0 for none.
     WorkerPass: fn() -> u64;
-    /// This thread is a worker from now on, of the resource that the pass names.
+    /// Marks this thread as a worker of the resource that the pass identifies.
     WorkerBegins: fn(pass: u64);
-    /// This thread is no worker any more.
+    /// Clears this thread's worker mark.
     WorkerEnds: fn();
-    /// Path of a key of this host from the root of the cluster registry, so that the library of the cluster API can work
-    /// with the key that Open was given. 6 for a handle that is none; `units` as in `ClusterRegEnumKey`.
+    /// A host key's path from the cluster registry root, so the cluster API library can use the key passed to Open. 6
+    /// for an invalid handle; `units` as in `ClusterRegEnumKey`.
     KeyPath: fn(key: HKEY, path: LPWSTR, units: *mut DWORD) -> LONG;
 }

@@ -19,8 +19,8 @@ use super::bound::Value;
 
 /// A cluster registry and events, as resource libraries see them.
 ///
-/// Keys and events are numbers that the implementation hands out and checks; 0 is never one. Errors are Win32
-/// codes. Every method may be called from any thread of a library, also at the same time.
+/// Keys and events are handles that the implementation issues and checks; 0 is never valid. Errors are Win32 codes.
+/// Methods may be called concurrently from any library thread.
 pub trait Host: Send + Sync + 'static {
     /// The one instance of this process: C functions carry no context of their own.
     fn instance() -> &'static Self;
@@ -42,14 +42,14 @@ pub trait Host: Send + Sync + 'static {
     fn key_at(&self, key: usize, index: u32) -> Result<(String, u64), u32>;
     /// Makes an event.
     fn create_event(&self, manual_reset: bool, signalled: bool) -> Result<usize, u32>;
-    /// Signals an event. 6 for something that is none.
+    /// Signals an event. 6 for an invalid handle.
     fn set_event(&self, event: usize) -> Result<(), u32>;
     /// Closes an event.
     fn close_event(&self, event: usize) -> Result<(), u32>;
     /// Remembers the last error of the calling thread.
     fn set_last_error(&self, code: u32);
-    /// The call guard: may a library make this call here? `control` is the code of a control call, otherwise 0. `Err` is
-    /// what the call answers.
+    /// The call guard: may a library make this call here? `control` is the code of a control call, otherwise 0. `Err`
+    /// is what the call returns.
     fn guard_call(&self, _function: &str, _control: u32) -> Result<(), u32> {
         Ok(())
     }
@@ -59,15 +59,15 @@ pub trait Host: Send + Sync + 'static {
     }
     /// The calling thread is a worker of the resource that the pass names.
     fn worker_begins(&self, _pass: u64) {}
-    /// The calling thread is no worker any more.
+    /// Clears the calling thread's worker mark.
     fn worker_ends(&self) {}
-    /// Path of one of its keys from the root of the cluster registry. 6 for something that is none.
+    /// Path of one of its keys from the root of the cluster registry. 6 for an invalid key.
     fn key_path(&self, _key: usize) -> Result<String, u32> {
         Err(ERROR_INVALID_HANDLE)
     }
 }
 
-/// The table whose functions end in `H::instance()`. Put it into a static before handing it out.
+/// The table whose functions call `H::instance()`. Put it into a static before handing it out.
 pub const fn table<H: Host>() -> HostTable {
     HostTable {
         size: size_of::<HostTable>() as u32,

@@ -54,10 +54,10 @@ impl Entry<'_> {
     }
 }
 
-/// One property: a name and its values, mostly one.
+/// One property: a name and its values, usually one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Property<'a> {
-    /// The name; compare without regard to case.
+    /// The name; compare case-insensitively.
     pub name: String,
     /// At least one entry.
     pub values: Vec<Entry<'a>>,
@@ -109,7 +109,7 @@ pub fn parse_values(bytes: &[u8]) -> Result<Vec<Entry<'_>>, ListError> {
     Cursor { bytes, offset: 0 }.values()
 }
 
-/// The property with a name, without regard to case.
+/// The property with a name, ignoring case.
 pub fn find<'l, 'a>(list: &'l [Property<'a>], name: &str) -> Option<&'l Property<'a>> {
     list.iter().find(|property| cluster_api::names::same(&property.name, name))
 }

@@ -27,7 +27,7 @@ pub mod syntax {
     pub const DISK_SERIALNUMBER: u32 = 0x000A_0003;
     /// GUID of a disk.
     pub const DISK_GUID: u32 = 0x000B_0003;
-    /// Bytes of a disk.
+    /// Disk size in bytes.
     pub const DISK_SIZE: u32 = 0x000C_0006;
     /// Partition with sizes.
     pub const PARTITION_INFO_EX: u32 = 0x000D_0001;
@@ -171,7 +171,7 @@ impl Value {
         }
     }
 
-    /// Reads the bytes of a value. `None` when their number does not fit the format.
+    /// Reads the bytes of a value. `None` when their length does not fit the format.
     ///
     /// Text may lack its NUL and ends at the first one. A list value without bytes means "delete this value"
     /// (reference 04.1); for text that reads as empty, so look at the length of the entry first.

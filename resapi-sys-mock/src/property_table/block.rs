@@ -34,10 +34,10 @@ fn place(format: Format) -> Layout {
     }
 }
 
-/// Reads the value of an item; a NULL pointer is an empty value and tells so with `false`.
+/// Reads an item's value; a NULL pointer yields an empty value and `false`.
 ///
 /// # Safety
-/// The block is as large as the table says, its pointers are NULL or lead to what the formats say.
+/// The block is as large as the table says, its pointers are NULL or valid for their formats.
 pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
     // SAFETY: the caller promised a block that reaches to this offset and beyond.
     let at = unsafe { block.add(item.offset) };
@@ -126,10 +126,10 @@ pub unsafe fn write(item: &Item, block: *mut u8, value: Option<&Value>) -> Resul
     Ok(())
 }
 
-/// Copies a block: numbers as they are, texts and bytes into memory of their own.
+/// Deep-copies a block, allocating new memory for strings and bytes.
 ///
 /// # Safety
-/// Both blocks are as large as the table says; the pointers of `from` are NULL or lead to what the formats say.
+/// Both blocks are as large as the table says; the pointers of `from` are NULL or valid for their formats.
 pub unsafe fn duplicate(table: &Table, to: *mut u8, from: *const u8) -> Result<(), u32> {
     for item in &table.items {
         // SAFETY: the caller's promise.
@@ -140,7 +140,7 @@ pub unsafe fn duplicate(table: &Table, to: *mut u8, from: *const u8) -> Result<(
     Ok(())
 }
 
-/// Gives back the texts and bytes of `block` that are not those of `other`.
+/// Frees the strings and bytes that `block` does not share with `other`.
 ///
 /// # Safety
 /// Both blocks are as large as the table says (`other` may be NULL); the pointers of `block` come from this crate's memory or

@@ -11,7 +11,7 @@ const MAX_ITEMS: usize = 4096;
 /// RESUTIL_PROPITEM_IN_MEMORY: the value is not stored.
 const IN_MEMORY: u32 = 8;
 
-/// What a property is when nobody has set it, and its range where that does not fit into the item.
+/// A property's default, and its range if that does not fit in the item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Default {
     /// 32-bit number.
@@ -20,7 +20,7 @@ pub enum Default {
     Text(Option<String>),
     /// Bytes as they are stored, or none.
     Bytes(Option<Vec<u8>>),
-    /// 64-bit number with its range, with sign.
+    /// Signed 64-bit number with its range.
     Signed(i64, i64, i64),
     /// 64-bit number with its range.
     Unsigned(u64, u64, u64),
@@ -36,9 +36,9 @@ pub struct Item {
     pub format: Format,
     /// Default, and the range of 64-bit formats.
     pub default: Default,
-    /// Least value of 32-bit formats.
+    /// Minimum for 32-bit formats.
     pub minimum: u32,
-    /// Greatest value of 32-bit formats.
+    /// Maximum for 32-bit formats.
     pub maximum: u32,
     /// `RESUTIL_PROPITEM_*`.
     pub flags: u32,
@@ -76,7 +76,7 @@ impl Table {
         Ok(Table { items })
     }
 
-    /// The item of a name, without regard to case.
+    /// Finds an item by name, ignoring case.
     pub fn find(&self, name: &str) -> Option<&Item> {
         self.items.iter().find(|item| cluster_api::names::same(&item.name, name))
     }
@@ -154,7 +154,7 @@ impl Item {
         self.flags & RESUTIL_PROPITEM_READ_ONLY != 0
     }
 
-    /// It must be there.
+    /// It is required.
     pub fn is_required(&self) -> bool {
         self.flags & RESUTIL_PROPITEM_REQUIRED != 0
     }
@@ -164,12 +164,12 @@ impl Item {
         self.flags & IN_MEMORY != 0
     }
 
-    /// Text or bytes that are not there unless they were set.
+    /// True for text or bytes without a default.
     pub fn has_no_default(&self) -> bool {
         matches!(self.default, Default::Text(None) | Default::Bytes(None))
     }
 
-    /// The default as a value; `None` when there is none, so that an empty text is shown.
+    /// The default as a value; an empty value if there is none.
     pub fn default_value(&self) -> Value {
         let text = |text: &Option<String>| text.clone().unwrap_or_default();
         match (&self.default, self.format) {

@@ -13,9 +13,9 @@ pub type Stored = (String, u32, Vec<u8>);
 pub trait Store {
     /// The value, or `None`.
     fn query(&self, key_name: &str, name: &str) -> Result<Option<(u32, Vec<u8>)>, u32>;
-    /// Writes a value; makes the subkey when it is missing.
+    /// Writes a value; creates the subkey if missing.
     fn set(&self, key_name: &str, name: &str, kind: u32, bytes: &[u8]) -> Result<(), u32>;
-    /// Deletes a value; one that is missing is fine.
+    /// Deletes a value if it exists.
     fn delete(&self, key_name: &str, name: &str) -> Result<(), u32>;
     /// All values of the key itself.
     fn all(&self) -> Result<Vec<Stored>, u32>;
@@ -24,9 +24,9 @@ pub trait Store {
 /// A property of a list that may be set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Checked {
-    /// Its name as the table has it, or as the list has it when the table does not know it.
+    /// Its name as spelled in the table or, if undeclared, in the list.
     pub name: String,
-    /// Number of the item in the table; `None` for a property that it does not know.
+    /// The item's index in the table; `None` for an undeclared property.
     pub item: Option<usize>,
     /// The new value; `None` deletes what is stored.
     pub value: Option<Value>,
@@ -38,7 +38,7 @@ impl Table {
         Ok(Self::stored(item, store)?.unwrap_or_else(|| item.default_value()))
     }
 
-    /// What is stored of an item. Bytes that are not of its format count as missing.
+    /// An item's stored value. Data in the wrong format counts as missing.
     pub fn stored(item: &Item, store: &dyn Store) -> Result<Option<Value>, u32> {
         if item.is_in_memory() {
             return Ok(None);

@@ -17,8 +17,8 @@ thread_local! {
     static OF_THREAD: Cell<Option<Bound>> = const { Cell::new(None) };
 }
 
-/// Takes the host's functions, for all resources opened from now on. Returns 0, 87 for NULL or a short table, 1306
-/// for a version that is too old.
+/// Binds the host's functions for all resources opened from now on. Returns 0, 87 for NULL or a short table, 1306 for a
+/// version that is too old.
 ///
 /// # Safety
 /// As [`Bound::new`]: the host promises that `table` is NULL or a host table, and that its functions stay callable

@@ -150,7 +150,7 @@ impl Later {
     }
 }
 
-/// The way to tell the cluster that a defended quorum was lost. Keep it while defending.
+/// Reports the loss of a defended quorum to the cluster. Keep it while defending.
 #[derive(Clone, Debug)]
 pub struct QuorumLost {
     handle: RESOURCE_HANDLE,

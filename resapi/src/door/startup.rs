@@ -41,7 +41,7 @@ impl Entry {
     }
 }
 
-/// The names of the types, each with its NUL, and one more NUL.
+/// The NUL-terminated type names, followed by one more NUL.
 pub fn type_names(entries: &[Entry]) -> Vec<u16> {
     let mut names: Vec<u16> = entries.iter().flat_map(|entry| wide::units(entry.name)).collect();
     names.push(0);
@@ -118,8 +118,8 @@ impl<T: ResourceType> Table<T> {
     });
 }
 
-/// Answers `Startup`: 0 and the table, 87 for NULL, 5080 for a type that is not among the entries, 1306 when the
-/// monitor does not speak version 1 (reference 01.2).
+/// Implements `Startup`. Returns 0 and the table, 87 for NULL, 5080 for a type not among the entries, or 1306 if the
+/// monitor does not support version 1 (reference 01.2).
 ///
 /// # Safety
 /// The monitor promises: `resource_type` is NULL or NUL-terminated UTF-16; the callbacks may be called from any
@@ -157,11 +157,11 @@ pub unsafe extern "system" fn startup_of<T: ResourceType>(
     unsafe { startup(entries, resource_type, min_version, max_version, set_status, log_event, table) }
 }
 
-/// Answers `StartupEx`: 0 and the newest table that the monitor speaks, 87 for NULL, 5080 for a type that is not among the
-/// entries, 1306 when there is no version that both speak (reference 01.2).
+/// Implements `StartupEx`. Returns 0 and the newest table the monitor supports, 87 for NULL, 5080 for a type not among
+/// the entries, or 1306 if there is no common version (reference 01.2).
 ///
 /// # Safety
-/// As [`startup`]; `callbacks` is NULL or a whole table.
+/// As [`startup`]; `callbacks` is NULL or a full table.
 pub unsafe fn startup_ex(
     entries: &[Entry],
     resource_type: LPCWSTR,

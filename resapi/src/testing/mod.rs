@@ -43,7 +43,7 @@ use crate::testing::observer::Observer;
 use crate::testing::store::Store;
 use crate::{RegistryKey, ResourceType};
 
-/// Longest wait for anything a resource does.
+/// Timeout for any resource operation.
 pub const WAIT: Duration = Duration::from_secs(30);
 
 /// How an online or offline ended.
@@ -51,12 +51,12 @@ pub const WAIT: Duration = Duration::from_secs(30);
 pub enum Outcome {
     /// The resource is in service.
     Online,
-    /// The resource is out of service, as wanted.
+    /// The resource went offline as requested.
     Offline,
     Failed,
-    /// The entry point itself answered an error.
+    /// The entry point itself returned an error.
     Refused(u32),
-    /// No final report came within the time.
+    /// No final report arrived in time.
     Silent,
 }
 
@@ -73,8 +73,8 @@ pub struct Resource {
 
 static NEXT_HANDLE: AtomicIsize = AtomicIsize::new(1);
 
-/// Starts a type up and opens a resource of it with these stored properties. An error is the one that `Startup`
-/// returned or `Open` left.
+/// Starts a type and opens a resource with these stored properties. Fails with the error that `Startup` returned or
+/// `Open` set.
 pub fn open<T: ResourceType>(name: &str, properties: &[(&str, Value)]) -> Result<Resource, u32> {
     let driven = Driven::startup::<T>(&store::TABLE)?;
     let handle = NEXT_HANDLE.fetch_add(1, Ordering::Relaxed);
@@ -95,7 +95,7 @@ pub fn open<T: ResourceType>(name: &str, properties: &[(&str, Value)]) -> Result
 }
 
 impl Resource {
-    /// Calls `Online` and waits for the end.
+    /// Calls `Online` and awaits completion.
     pub fn online(&self) -> Outcome {
         match self.start_online() {
             ERROR_IO_PENDING => self.wait(),
@@ -104,7 +104,7 @@ impl Resource {
         }
     }
 
-    /// Calls `Offline` and waits for the end.
+    /// Calls `Offline` and awaits completion.
     pub fn offline(&self) -> Outcome {
         match self.start_offline() {
             ERROR_IO_PENDING => self.wait(),
@@ -113,22 +113,22 @@ impl Resource {
         }
     }
 
-    /// Calls `Online` and returns its answer, 997 as a rule; the work goes on.
+    /// Calls `Online` and returns its result, usually 997, without waiting.
     pub fn start_online(&self) -> u32 {
         self.driven.online(self.id)
     }
 
-    /// Calls `Offline` and returns its answer, 997 as a rule; the work goes on.
+    /// Calls `Offline` and returns its result, usually 997, without waiting.
     pub fn start_offline(&self) -> u32 {
         self.driven.offline(self.id)
     }
 
-    /// Waits for the end of what was started.
+    /// Waits for the pending call to finish.
     pub fn wait(&self) -> Outcome {
         self.wait_at_most(WAIT)
     }
 
-    /// Waits for the end of what was started, at most so long.
+    /// Waits for the pending call to finish, with a timeout.
     pub fn wait_at_most(&self, time: Duration) -> Outcome {
         match self.observer.wait_for_final(time) {
             None => Outcome::Silent,
@@ -138,7 +138,7 @@ impl Resource {
         }
     }
 
-    /// Waits until at least so many status reports came.
+    /// Waits for at least this many status reports.
     pub fn wait_for_reports(&self, count: usize) -> bool {
         self.observer.wait_for_reports(count, WAIT)
     }
@@ -178,7 +178,7 @@ impl Resource {
         self.observer.heard().is_quorum_lost
     }
 
-    /// Sends a control code: the answer and its output.
+    /// Sends a control code; returns status and output.
     pub fn control(&self, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         self.driven.control(self.id, code, input)
     }
@@ -194,7 +194,7 @@ impl Resource {
         Store::wait(event, time)
     }
 
-    /// True when the last Online came with an event for a later failure and the resource still keeps it.
+    /// True if the last Online supplied a failure event and the resource still holds it.
     pub fn has_failure_event(&self) -> bool {
         let event = self.observer.heard().event;
         Store::has_event(event)
@@ -220,14 +220,14 @@ impl Resource {
         self.observer.heard().log.iter().any(|(_, line)| line.contains(text))
     }
 
-    /// Stores a property behind the back of the resource, unchecked.
+    /// Stores a property unchecked, bypassing the resource.
     pub fn set(&self, name: &str, value: Value) {
         let registry = self.registry.as_ref().expect("the store in memory opens every key it made");
         let written = registry.create_key("Parameters").and_then(|key| key.set_value(name, &value));
         written.expect("the store in memory takes every value");
     }
 
-    /// What is stored under a name.
+    /// The value stored under a name.
     pub fn stored(&self, name: &str) -> Option<Value> {
         self.registry.as_ref()?.key("Parameters").ok()??.value(name).ok()?
     }

@@ -42,17 +42,17 @@ struct Inner {
     lines: Vec<(Level, String)>,
 }
 
-/// A library wants something of the cluster registry. Its thread waits until [`Question::answer`].
+/// A library's cluster registry request. Its thread blocks until [`Question::answer`].
 #[derive(Debug)]
 pub struct Question {
-    /// Who asks.
+    /// The caller.
     pub instance: Arc<Instance>,
     pub call: RegistryCall,
     answer: Sender<Result<RegistryAnswer, Refusal>>,
 }
 
 impl Question {
-    /// The answer; the thread goes on.
+    /// Replies and unblocks the thread.
     pub fn answer(self, answer: Result<RegistryAnswer, Refusal>) {
         self.instance.unblock();
         // Whoever has given up waiting needs none.
@@ -90,7 +90,7 @@ impl Hub {
         std::mem::take(&mut lock(&self.inner).lines)
     }
 
-    /// Waits until something happens, at most so long.
+    /// Waits for any activity, with a timeout.
     pub fn wait(&self, time: Duration) {
         let mut inner = lock(&self.inner);
         if !inner.has_sign {

@@ -22,7 +22,7 @@ use crate::poller::{Poll, PollClock};
 use crate::protocol::{Guid, Level, Status, Timing};
 use crate::report::{Exit, Report};
 
-/// What can be asked of a resource. The first number is the generation of the call.
+/// A request to a resource. The first number is the generation of the call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ask {
     Open(u64),
@@ -40,12 +40,12 @@ pub enum Ask {
     Control(u64, u32, Vec<u8>),
 }
 
-/// What a resource, or its monitor, has to say.
+/// A report from a resource or its monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Told {
     /// An entry point was called.
     Called(&'static str),
-    /// What became of the call of this generation.
+    /// The outcome of this generation's call.
     Status(u64, Status),
     /// A line for the cluster log.
     Line(Level, String),
@@ -57,16 +57,16 @@ pub enum Told {
     Controlled(u64, u32, Vec<u8>),
 }
 
-/// What goes wrong at an entry point, whatever the code of the type would do.
+/// A fault injected into an entry point, overriding the type's code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// It is not called and answers this error. `LooksAlive` and `IsAlive` answer no.
+    /// Skips the call and returns this error. `LooksAlive` and `IsAlive` return false.
     Fail(u32),
     /// It does not return.
     Hang,
-    /// It returns so much later.
+    /// Delays its return.
     Delay(Duration),
-    /// It is not called and says that all is well. `Open` is called all the same: without it there would be no resource.
+    /// Skips the call and reports success. `Open` is still called, since it creates the resource.
     Lie,
 }
 
@@ -76,7 +76,7 @@ pub struct Opening {
     pub id: Guid,
     pub name: String,
     pub timing: Timing,
-    /// How long real time is waited for the code of the type before virtual time goes on without it.
+    /// How much real time the type's code may take before virtual time advances anyway.
     pub patience: Duration,
     /// `Progress::wait` takes no real time.
     pub waits_virtually: bool,
@@ -164,8 +164,8 @@ impl Instance {
         &self.opening.name
     }
 
-    /// Puts something into the queue; [`Instance::go_on`] begins it. Terminate waits for nothing, and a newer wish replaces an
-    /// older one that was not begun.
+    /// Queues a request; [`Instance::go_on`] starts it. Terminate never waits, and a newer request replaces an older
+    /// one that has not started.
     pub fn ask(&self, ask: Ask) {
         let mut inner = lock(&self.inner);
         match ask {
@@ -197,7 +197,7 @@ impl Instance {
         }
     }
 
-    /// From now on this goes wrong at an entry point; `once`: at its next call alone. `None`: nothing does.
+    /// Injects a fault into an entry point; with `once`, for the next call only. `None` clears it.
     pub fn set_fault(&self, entry: &'static str, fault: Option<(Fault, bool)>) {
         let mut inner = lock(&self.inner);
         match fault {
@@ -206,7 +206,7 @@ impl Instance {
         };
     }
 
-    /// The node's lease ran out.
+    /// The node's lease expired.
     pub fn lose_lease(&self) {
         let mut inner = lock(&self.inner);
         let steps = inner.state.lease_lost();
@@ -242,7 +242,7 @@ impl Instance {
         }
     }
 
-    /// How much real time the code of the type may still have; `None` when nothing is waited for, or only virtual time.
+    /// The real time left for the type's code; `None` if idle or waiting only for virtual time.
     pub fn is_busy(&self) -> Option<Duration> {
         let patience = self.opening.patience;
         let mut inner = lock(&self.inner);
@@ -286,12 +286,12 @@ impl Instance {
         [inner.state.next_deadline(), poll, sleeper, calls].into_iter().flatten().min()
     }
 
-    /// Takes what was told since the last time.
+    /// Takes the reports since the last call.
     pub fn take_told(&self) -> Vec<Told> {
         std::mem::take(&mut lock(&self.inner).told)
     }
 
-    /// Something of it runs, as far as its monitor knows.
+    /// Whether its monitor considers any of it running.
     pub fn is_active(&self) -> bool {
         lock(&self.inner).state.is_active()
     }

@@ -43,7 +43,7 @@ impl Library {
         Library { spec, startup: Some(resapi::door::startup_of::<T>) }
     }
 
-    /// A type of a library that was built already. The file is loaded now, and stays.
+    /// A type from a prebuilt library. The file is loaded now and stays loaded.
     ///
     /// # Errors
     /// Why it cannot be used, with the remedy.
