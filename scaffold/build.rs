@@ -27,7 +27,7 @@ fn main() {
     // Asked for when it runs: a clone that was moved has its programs still.
     let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let root = package.parent().expect("the package is in a workspace").to_owned();
-    let mut files = vec![root.join("LICENSE-MIT"), root.join("LICENSE-APACHE")];
+    let mut files = vec![root.join("LICENSE-MIT"), root.join("LICENSE-APACHE"), root.join("Cargo.lock")];
     for name in CRATES {
         collect(&root, &root.join(name), &mut files);
     }
@@ -35,9 +35,7 @@ fn main() {
     for file in &files {
         println!("cargo::rerun-if-changed={}", file.display());
     }
-    for name in ["Cargo.toml", "Cargo.lock"] {
-        println!("cargo::rerun-if-changed={}", root.join(name).display());
-    }
+    println!("cargo::rerun-if-changed={}", root.join("Cargo.toml").display());
     println!("cargo::rerun-if-changed=build.rs");
     files.sort();
     let sources = files.iter().map(|file| {
@@ -50,7 +48,6 @@ fn main() {
     serde_json::to_writer(&mut packed, &sources.collect::<Vec<_>>()).expect("plain texts");
     packed.finish().expect("there is room");
     std::fs::copy(root.join("Cargo.toml"), out.join("workspace.toml")).expect("the manifest of the workspace");
-    std::fs::copy(root.join("Cargo.lock"), out.join("workspace.lock")).expect("the versions that it is tested with");
 }
 
 fn collect(root: &Path, folder: &Path, files: &mut Vec<PathBuf>) {

@@ -113,8 +113,7 @@ fn capital(word: &str) -> String {
 /// Path and text of a template.
 type Template = (&'static str, &'static str);
 
-const RUST: [Template; 4] = [
-    ("Cargo.lock", sources::LOCK),
+const RUST: [Template; 3] = [
     ("Cargo.toml", include_str!("../templates/rust/Cargo.toml.in")),
     ("src/lib.rs", include_str!("../templates/rust/src/lib.rs.in")),
     ("tests/failover.rs", include_str!("../templates/rust/tests/failover.rs.in")),
@@ -146,7 +145,9 @@ pub fn project(names: &Names, language: Language) -> Vec<File> {
         text.replace("@Ident@", &names.ident).replace("@test@", test)
     };
     let all = own.iter().chain(native).chain(&BOTH);
-    all.map(|(path, text)| File { path: fill(path), text: fill(text) }).collect()
+    // The versions that all this was tested with. Cargo takes out what a project does not need.
+    let lock = matches!(language, Language::Rust).then(|| sources().into_iter().find(|file| file.path == "Cargo.lock"));
+    all.map(|(path, text)| File { path: fill(path), text: fill(text) }).chain(lock.flatten()).collect()
 }
 
 #[cfg(test)]

@@ -9,9 +9,6 @@ const SOURCES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/sources.gz"));
 /// The manifest of the workspace that they come from.
 const WORKSPACE: &str = include_str!(concat!(env!("OUT_DIR"), "/workspace.toml"));
 
-/// The versions of the crates of others that all this was tested with. Cargo takes out what a project does not need.
-pub(crate) const LOCK: &str = include_str!(concat!(env!("OUT_DIR"), "/workspace.lock"));
-
 /// Tables of manifests that speak of what is not there: tests, their libraries, and what they need.
 const LEFT_OUT: [&str; 4] = ["[dev-dependencies]", "[[test]]", "[[example]]", "[[bench]]"];
 
@@ -27,8 +24,7 @@ pub fn sources() -> Vec<File> {
         let text = if path.ends_with("Cargo.toml") { manifest(&text) } else { text };
         File { path, text }
     });
-    let lock = File { path: "Cargo.lock".to_owned(), text: LOCK.to_owned() };
-    [workspace, lock].into_iter().chain(files).collect()
+    [workspace].into_iter().chain(files).collect()
 }
 
 /// A manifest without the tables of tests.

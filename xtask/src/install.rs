@@ -17,8 +17,8 @@ const TYPES: [&str; 2] = ["libhello_resource.so", "libstand_in.so"];
 const PACKAGES: [&str; 4] = ["cluster-svc", "clusapi", "resutils", "wolfden-testing"];
 /// The Windows parts, when `cargo xtask windows` has built them.
 const WINDOWS: &str = "windows";
-/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has about 18 million.
-const PROGRAM_BYTES: u64 = 21_000_000;
+/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has under 16 million.
+const PROGRAM_BYTES: u64 = 18_000_000;
 /// What is told of the package.
 const SUMMARY: &str = "Emulator of the Windows failover cluster service";
 
@@ -109,7 +109,7 @@ fn check_size(built: PathBuf) -> Result<PathBuf, String> {
 /// Builds for installation, and answers where the products are.
 fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
     let mut cargo = crate::cargo::cargo();
-    cargo.current_dir(source).args(["build", "--locked"]).args(profile());
+    cargo.current_dir(source).args(["build", "--locked"]).args(profile(products));
     PACKAGES.iter().for_each(|package| {
         cargo.args(["-p", package]);
     });
@@ -120,15 +120,18 @@ fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
     Ok(products.join("installed"))
 }
 
-/// Cargo's arguments for the profile `installed`, with the linker's savings that a profile cannot ask for.
-pub(crate) fn profile() -> Vec<&'static str> {
-    /// The first glibc that reads packed relocations.
-    const GLIBC: u32 = 36;
-    const PACKED: &str = "target.x86_64-unknown-linux-gnu.rustflags = ['-Clink-arg=-Wl,-z,pack-relative-relocs']";
-    let glibc = run(Command::new("getconf").arg("GNU_LIBC_VERSION")).unwrap_or_default();
-    let minor = glibc.trim().strip_prefix("glibc 2.").and_then(|minor| minor.parse().ok());
-    let packed: &[&str] = if minor >= Some(GLIBC) { &["--config", PACKED] } else { &[] };
-    [&["--profile", "installed"], packed].concat()
+/// Cargo's arguments for the profile `installed`, with the linker's savings that this system supports: a profile cannot ask for them.
+pub(crate) fn profile(products: &Path) -> [String; 4] {
+    const SAVINGS: [&str; 2] = ["-Clink-arg=-Wl,-z,pack-relative-relocs", "-Clink-arg=-Wl,--icf=all"];
+    let (source, program) = (products.join("probe.rs"), products.join("probe"));
+    let succeeds = |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
+    let works = |flag: &&str| {
+        fs::write(&source, "fn main() {}").is_ok()
+            && succeeds(Command::new("rustc").arg(&source).args([flag, "-o"]).arg(&program))
+            && succeeds(&mut Command::new(&program))
+    };
+    let flags: Vec<&str> = SAVINGS.into_iter().filter(works).collect();
+    ["--profile", "installed", "--config", &format!("build.rustflags = {flags:?}")].map(str::to_owned)
 }
 
 /// Where it is follows from where this file is.

@@ -76,7 +76,7 @@ fn bench(words: &[&str]) -> Result<Vec<PathBuf>, String> {
     let mut build = cargo::cargo();
     build.current_dir(root()).args(["build", "--workspace"]).args(what.split(' '));
     if profile == "installed" {
-        build.args(install::profile());
+        build.args(install::profile(&windows::target_directory(root())));
     }
     let is_built = build.status().map_err(|error| format!("cargo: {error}"))?.success();
     let own = std::env::current_exe().map_err(|error| error.to_string())?;

@@ -68,7 +68,7 @@ impl CommandWorld {
         Ok(world)
     }
 
-    /// The command that starts a monitor in this session, without its connection settings.
+    /// The command that starts a monitor in the Wine session, without its connection settings.
     pub fn monitor(&self) -> Command {
         let mut command = Command::new(&self.executable);
         command.args([launch::WORD, "monitor"]).envs(self.environment.iter().map(|(name, value)| (name, value)));
