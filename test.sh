@@ -61,6 +61,10 @@ fi
 
 # Everything is built once, in the release profile.
 export CARGO_TERM_COLOR=never NO_COLOR=1
+# rustc's allocator asks for huge pages only when it is told to; it then compiles up to a tenth faster.
+if grep -qs '\[madvise\]' /sys/kernel/mm/transparent_hugepage/enabled; then
+    export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}
+fi
 if [[ $is_long == yes ]]; then
     export WOLFDEN_SEEDS=${WOLFDEN_SEEDS:-6000}
     # Four clusters, half an hour together.
@@ -79,7 +83,7 @@ fi
 passed=0 failed=0 skipped=0
 remarks=()
 log=$(mktemp -d)/step.log
-job= beside_jobs=
+job= beside_jobs= installer=
 # With `set -e`, a command that fails in here would become the exit code.
 trap 'for each in $beside_jobs; do kill -TERM -- "-$each" 2>/dev/null || true; done; rm -rf "$(dirname "$log")"' EXIT
 trap 'echo "test.sh: broken off" >&2; end_job; exit 130' INT TERM
@@ -321,7 +325,13 @@ tools() {
         failed=$((failed + 1))
         finish
     fi
-    install_packages
+    # The lints need only these; the rest is installed while they run.
+    if has cc && has node && has npm; then
+        install_packages &
+        installer=$!
+    else
+        install_packages
+    fi
     if has rustup; then
         cargo fmt --version >/dev/null 2>&1 || rustup component add rustfmt || true
         cargo clippy --version >/dev/null 2>&1 || rustup component add clippy || true
@@ -329,14 +339,7 @@ tools() {
         if is_wanted clippy || is_wanted doc; then rustup target add "$ARM_MUSL" || true; fi
         if is_wanted targets; then rustup target add "$MACOS" || true; fi
     fi
-    if is_wanted system || is_wanted tests; then
-        has wine || missing "Wine" "install it (packages wine and wine64); Windows resource DLLs are tested under it"
-        has x86_64-w64-mingw32-gcc || missing "mingw" "install gcc-mingw-w64-x86-64 and g++-mingw-w64-x86-64"
-    fi
     has cc || missing "a C compiler" "install gcc or clang; the examples in C and the headers are compiled by tests"
-    if is_wanted system || is_wanted tests; then
-        has clang || missing "clang" "install it (package clang); the headers for C are compiled with it, with gcc and with mingw"
-    fi
     cargo --version
     if is_node_good; then echo "node $(node --version)"; fi
     if cargo nextest --version >/dev/null 2>&1; then
@@ -346,6 +349,15 @@ tools() {
         has_nextest=no
         echo "cargo-nextest is not there; cargo test is used instead"
     fi
+}
+
+tools_of_tests() {
+    [[ -z $installer ]] || wait "$installer" || true
+    is_wanted system || is_wanted tests || return 0
+    has wine || missing "Wine" "install it (packages wine and wine64); Windows resource DLLs are tested under it"
+    has x86_64-w64-mingw32-gcc || missing "mingw" "install gcc-mingw-w64-x86-64 and g++-mingw-w64-x86-64"
+    has clang || missing "clang" "install it (package clang); the headers for C are compiled with it, with gcc and with mingw"
+    has_chromium || missing "chromium" "install it, or set CHROMIUM to its path; the dashboard is tested in it"
 }
 
 # ---- the steps ----
@@ -425,9 +437,6 @@ check_miri() {
 
 tools
 step fmt check "formatting" check_format || true
-if ! has_chromium && { is_wanted system || is_wanted tests; }; then
-    missing "chromium" "install it, or set CHROMIUM to its path; the dashboard is tested in it"
-fi
 # It needs one processor and a folder of its own.
 if is_wanted miri; then
     has_miri || { has rustup && rustup component add miri rust-src --toolchain nightly >/dev/null 2>&1; } || true
@@ -438,6 +447,7 @@ if { is_wanted clippy || is_wanted doc; } && ! has_std "$ARM_MUSL"; then
 fi
 step clippy check "lints; a warning is an error; Linux on ARM and musl are checked with it" check_lints || true
 step doc check "documentation; a warning is an error" check_doc || true
+tools_of_tests
 # With the tests, so that every library is built once.
 if ! step build check "everything in the release profile" cargo build --release --locked --workspace --all-targets; then
     remark "nothing else can be tested, because it does not build"

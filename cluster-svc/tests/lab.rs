@@ -70,6 +70,10 @@ impl Trial {
             expected.iter().all(|(name, wanted)| state(name).as_deref() == Some(*wanted))
         })
         .await;
+        // A node is up a moment before it has its vote back; until then the loss of another one costs quorum.
+        if expected.iter().filter(|(_, state)| *state == "Up").count() == 3 {
+            self.until("/quorum", |quorum| quorum["Votes"] == 3 && quorum["Present"] == 3).await;
+        }
     }
 
     async fn until(&self, path: &str, is_so: impl Fn(&Value) -> bool) -> Value {

@@ -105,6 +105,7 @@ async fn put_back_one_of_three(way: Way) {
     let (third, second, first) = (nodes.remove(2), nodes.remove(1), nodes.remove(0));
     let second = way.back_up(&stand, second).await;
     first.until_up(&["n1", "n2", "n3"]).await;
+    first.until("/quorum", |quorum| quorum["Votes"] == 3).await;
     let mut names = change(&first, "Kept").await;
     until_it_has(&second, &names).await;
     second.kill();

@@ -100,7 +100,7 @@ if command -v cluster; then exit 1; fi
 dpkg --install /tmp/wolfden.deb
 mkdir /root/empty
 cd /root/empty
-TIMEFORMAT='{TIME}%0R %0U'
+TIMEFORMAT='{TIME}%0R %0U %0S'
 time {{
 {first}}}
 {DEMO}{rest}",
@@ -110,13 +110,15 @@ time {{
     let output = run(&ground, &package, rust, &script);
     assert!(output.status.success(), "{guide}: {}\n{script}\n{}", output.status, said(&output));
     let text = said(&output);
-    let times = text.lines().find_map(|line| line.strip_prefix(TIME)?.split_once(' ')).expect("the script tells it");
-    let [seconds, work] = [times.0, times.1].map(|time| time.parse::<u64>().expect("seconds"));
+    let times = text.lines().find_map(|line| line.strip_prefix(TIME)).expect("the script tells it");
+    let times: Vec<u64> = times.split(' ').map(|time| time.parse().expect("seconds")).collect();
+    let (seconds, work) = (times[0], times[1] + times[2]);
     figure(&format!(
         "{guide}: from an empty folder to a type that survives a failover in a test: {seconds} s, {work} s of the processors"
     ));
-    let is_held = seconds < LIMIT_S || !IS_OPTIMIZED;
-    assert!(is_held, "the guide for {guide} takes {seconds} s, not less than {LIMIT_S}");
+    // Eight other tests share the processors, so the elapsed time says little. The CPU time is what one free core would need.
+    let is_held = work < LIMIT_S || !IS_OPTIMIZED;
+    assert!(is_held, "the guide for {guide} takes {work} s of CPU time, not less than {LIMIT_S}");
 }
 
 #[test]
