@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The whole test of Wolfden. From a clean clone it takes about 21 minutes on two cores.
+# The whole test of Wolfden. From a clean clone it takes about 19 minutes on two cores.
 #
 #   ./test.sh              everything
 #   ./test.sh --long       the same with more storms, half an hour of chaos, and a comparison with other programs; hours
