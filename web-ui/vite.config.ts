@@ -1,12 +1,8 @@
-import { existsSync } from 'node:fs';
 import { svelte } from '@sveltejs/vite-plugin-svelte';
 import { defineConfig, type ViteUserConfig } from 'vitest/config';
 
 /** Where `npm run dev` finds the API: a running lab, or the mock server of `npm run mock`. */
 const api = process.env.WOLFDEN_URL ?? 'http://127.0.0.1:7820';
-
-/** The simulator, which the build of the service puts here. */
-const engine = `${import.meta.dirname}/public/engine.wasm`;
 
 /** The drawing alone, as one script and one style, which the reports of the command line carry inside: `vite build --mode report`. */
 const report: ViteUserConfig = {
@@ -19,11 +15,9 @@ const report: ViteUserConfig = {
   },
 };
 
-/** `--mode simulating`: the simulator is still being compiled, and is put into dist/ afterwards. */
-const page = (mode: string): ViteUserConfig => ({
+const page: ViteUserConfig = {
   // The page also works as plain files, from any folder.
   base: './',
-  define: { __ENGINE__: JSON.stringify(mode === 'simulating' || existsSync(engine)) },
   plugins: [svelte()],
   worker: { format: 'es' },
   // Everything the page needs lies in dist/, so that it can be embedded in the binary and works without a network.
@@ -35,6 +29,6 @@ const page = (mode: string): ViteUserConfig => ({
   },
   // A long scenario takes its time on a machine that has other things to do.
   test: { include: ['tests/**/*.test.ts'], testTimeout: 60_000 },
-});
+};
 
-export default defineConfig(({ mode }) => (mode === 'report' ? report : page(mode)));
+export default defineConfig(({ mode }) => (mode === 'report' ? report : page));

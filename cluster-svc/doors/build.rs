@@ -7,12 +7,18 @@
 //! What the page is made of is compressed here, once, and the binary embeds it like that.
 //!
 //! The page contains the simulator as WebAssembly, which is built beside it. Without the target for it the page works too, and
-//! simulates nothing. Because this takes a minute, builds for development keep the simulator that is there.
+//! simulates nothing. Because this takes a minute, builds for development keep the simulator that is there, and
+//! `cargo demo` builds it afterwards.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
+
+#[path = "../../xtask/src/simulator.rs"]
+mod simulator;
+
+use simulator::{LATER, TARGET, has_target};
 
 /// What the page is made of, relative to `web-ui`.
 const SOURCES: &[&str] = &[
@@ -41,7 +47,6 @@ const SIMULATOR: &[&str] = &[
 /// Where the page finds it before it is built, and afterwards.
 const ENGINE: &str = "public/engine.wasm";
 const BUILT_ENGINE: &str = "dist/engine.wasm";
-const TARGET: &str = "wasm32-unknown-unknown";
 
 /// Set this variable to leave the page as it is.
 const SKIP_VARIABLE: &str = "WOLFDEN_SKIP_PAGE";
@@ -59,6 +64,7 @@ fn main() {
     }
     println!("cargo::rerun-if-changed=build.rs");
     println!("cargo::rerun-if-env-changed={SKIP_VARIABLE}");
+    println!("cargo::rerun-if-env-changed={LATER}");
     if std::env::var_os(SKIP_VARIABLE).is_none() && page.join("package.json").exists() {
         bring_up_to_date(&page, is_release);
     }
@@ -102,7 +108,7 @@ fn compress(path: &Path, target: &Path) -> io::Result<()> {
 fn bring_up_to_date(page: &Path, is_release: bool) {
     let built = modified(&page.join(ENGINE));
     let newest = SIMULATOR.iter().filter_map(|source| newest_below(&page.join(source))).max();
-    let is_stale = built.is_none() || is_release && built < newest;
+    let is_stale = std::env::var_os(LATER).is_none() && (built.is_none() || is_release && built < newest);
     let compiles = is_stale && has_target();
     if compiles {
         // Cargo shows nothing of a build script while it runs.
@@ -113,12 +119,11 @@ fn bring_up_to_date(page: &Path, is_release: bool) {
         println!("cargo::warning=The dashboard will not simulate: `rustup target add {TARGET}`, then build again.");
     }
     let (simulator, mut done) = std::thread::scope(|scope| {
-        let done = scope.spawn(|| build(page, compiles || built.is_some()));
-        (compiles.then(|| simulator(page)), done.join().expect("npm is only called"))
+        let done = scope.spawn(|| build(page));
+        (compiles.then(|| compile(&page.join(".."))), done.join().expect("npm is only called"))
     });
     if let Some(Err(problem)) = simulator.map(|made| copy(&made?, &page.join(ENGINE))) {
         println!("cargo::warning=The dashboard will not simulate: {problem}");
-        done = done.and_then(|()| npm(page, &["run", "build"]));
     } else if page.join(ENGINE).exists() {
         done = done.and_then(|()| copy(&page.join(ENGINE), &page.join(BUILT_ENGINE)));
     }
@@ -131,31 +136,17 @@ fn copy(from: &Path, to: &Path) -> Result<(), String> {
     std::fs::copy(from, to).map(drop).map_err(|error| format!("{} cannot be written ({error}).", to.display()))
 }
 
-fn has_target() -> bool {
-    let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
-    let library = Command::new(rustc).args(["--print", "target-libdir", "--target", TARGET]).output();
-    let library = library.ok().and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
-    Path::new(library.trim()).exists()
-}
-
 /// Compiles the simulator, and returns where it is.
-fn simulator(page: &Path) -> Result<PathBuf, String> {
-    // A folder of its own: the build that runs this script holds the lock of the usual one.
-    let folder = page.join("../target/page");
+fn compile(root: &Path) -> Result<PathBuf, String> {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.args(["build", "--quiet", "--package", "page-simulator", "--lib", "--profile", "page", "--target", TARGET]);
-    cargo.arg("--target-dir").arg(&folder).current_dir(page);
-    // What the lints and the flags of the outer build are is no business of this one.
-    for variable in ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS", "RUSTC_WORKSPACE_WRAPPER", "CARGO_BUILD_TARGET"] {
-        cargo.env_remove(variable);
-    }
-    let output = cargo.output().map_err(|error| format!("cargo cannot be started ({error})."))?;
+    let output =
+        simulator::build(&mut cargo, root).output().map_err(|error| format!("cargo cannot be started ({error})."))?;
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
         let first = text.lines().find(|line| line.starts_with("error")).unwrap_or("it did not build");
         return Err(format!("{first}."));
     }
-    Ok(folder.join(TARGET).join("page/page_simulator.wasm"))
+    Ok(simulator::file(root))
 }
 
 /// Whether `dist` contains the newest of everything that it is made of.
@@ -176,13 +167,13 @@ fn install(page: &Path) -> Result<(), String> {
         .or_else(|_| npm(page, &["install", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=1"]))
 }
 
-/// Brings `dist` up to date. `simulates`: the simulator is there, or will be put there.
-fn build(page: &Path, simulates: bool) -> Result<(), String> {
-    if is_built(page) && simulates == page.join(BUILT_ENGINE).exists() {
+/// Brings `dist` up to date.
+fn build(page: &Path) -> Result<(), String> {
+    if is_built(page) {
         return Ok(());
     }
     install(page)?;
-    npm(page, &["run", if simulates { "build:simulating" } else { "build" }])
+    npm(page, &["run", "build"])
 }
 
 fn npm(page: &Path, arguments: &[&str]) -> Result<(), String> {

@@ -21,9 +21,12 @@ const PAINTS = 8;
 const FIRST_BYTES = 110_000;
 
 const asked = [];
+/** The status of the simulator's file while it is not to be had. */
+let withheld = null;
 const server = createServer((request, response) => {
   const path = new URL(request.url, 'http://here').pathname;
-  asked.push(path);
+  if (request.method === 'GET') asked.push(path);
+  if (withheld !== null && path.endsWith('.wasm')) return void response.writeHead(withheld).end();
   // In a folder, as on anybody's file server.
   const found = normalize(join(DIST, path.replace(/^\/wolfden\/$/, '/index.html').replace(/^\/wolfden/, '')));
   if (!path.startsWith('/wolfden/') || !found.startsWith(DIST) || !existsSync(found) || !statSync(found).isFile()) return void response.writeHead(404, { 'content-type': 'text/html' }).end('nothing here');
@@ -73,6 +76,21 @@ await steps.step('the gallery opens by itself, and the simulator is not fetched 
   const engine = compressed('engine.wasm');
   console.log(`      the simulator has ${(engine / 1000).toFixed(0)} kB compressed`);
   check(engine < ENGINE_BYTES, `the simulator has ${engine} bytes compressed`);
+});
+
+await steps.step('a missing simulator is explained, and one that is being built appears without a reload', async () => {
+  const lesson = at('story-quorum/two-nodes-with-disk');
+  try {
+    for (const [status, words] of [[404, 'not part of this build'], [503, 'has built the simulator']]) {
+      withheld = status;
+      await page.reload();
+      await page.getByText(words).waitFor({ timeout: LIMIT_MS });
+      check((await lesson.count()) === 0, `a lesson is offered after status ${status}`);
+    }
+  } finally {
+    withheld = null;
+  }
+  await lesson.waitFor({ timeout: LIMIT_MS });
 });
 
 await steps.step('the page is small, and painted at once', async () => {

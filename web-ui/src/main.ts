@@ -4,9 +4,11 @@ import './app.css';
 import { useKey } from './lib/api/client';
 import { takeKey } from './lib/api/key';
 import { look } from './lib/theme.svelte';
+import { simulator } from './sim/presence.svelte';
 
 look.apply();
 useKey(takeKey(window));
+void simulator.watch();
 
 const target = document.getElementById('app');
 if (target === null) throw new Error('index.html has no element with the id "app"');

@@ -11,5 +11,10 @@ pub(crate) fn cargo() -> Command {
         cargo.env_remove(name);
     }
     cargo.env_remove("OUT_DIR");
+    // rustc's allocator asks for huge pages only when told to, and then compiles up to a tenth faster.
+    let pages = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled").unwrap_or_default();
+    if pages.contains("[madvise]") && std::env::var_os("MALLOC_CONF").is_none() {
+        cargo.env("MALLOC_CONF", "thp:always,metadata_thp:always");
+    }
     cargo
 }

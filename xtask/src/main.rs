@@ -1,5 +1,7 @@
 //! Project-specific cargo commands.
 //!
+//! `cargo demo` builds as little as a demo needs, and starts it.
+//!
 //! `cargo xtask windows` builds the part of Wolfden that is a Windows program, from the same sources as the rest: the
 //! Resource Monitor that hosts Windows resource DLLs under Wine, and the libraries of the cluster API that such DLLs
 //! and administration programs import. The result goes in `windows` beside the executable `cluster`, where the service
@@ -17,12 +19,15 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 mod cargo;
+mod demo;
 mod install;
+mod simulator;
 mod tables;
 mod windows;
 
 const USAGE: &str =
-    "usage: cargo xtask tables | windows [--release] | bench [...] | install --root DIR [--built DIR] | deb FILE [--built DIR]
+    "usage: cargo xtask demo [...] | tables | windows [--release] | bench [...] | install --root DIR [--built DIR] | deb FILE [--built DIR]
+  demo       build quickly and run `cluster demo` with the other arguments; `cargo demo` for short
   tables     make code and C headers from docs/reference/data
   windows    build resmon.exe, clusapi.dll and resutils.dll for Windows, into target/<profile>/windows
              --release    the release profile, for `cargo run --release`
@@ -35,6 +40,8 @@ fn main() -> ExitCode {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     let words: Option<Vec<&str>> = arguments.iter().map(|word| word.to_str()).collect();
     let done = match words.as_deref() {
+        Some(["demo", rest @ ..]) => demo::run(root(), rest),
+        Some(["simulator-for", demo]) => demo::build_simulator(root(), demo),
         Some(["tables"]) => tables::write(root()),
         Some(["windows"]) => windows::build(windows::Profile::Dev).map_err(|problem| problem.to_string()),
         Some(["windows", "--release"]) => {

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { API, Refusal, send } from '../lib/api/client';
   import { den } from '../lib/den.svelte';
-  import { IS_BUILT } from '../sim/sim.svelte';
+  import { simulator } from '../sim/presence.svelte';
   import RealFiles from './RealFiles.svelte';
 
   interface Report {
@@ -41,7 +41,7 @@
     <h2>Export</h2>
     <p>Everything that is configured, as <code class="mono">.reg</code> text: a backup, or the beginning of another cluster.</p>
     <p><a class="btn" data-testid="export" href="{API}/registry?format=reg" download="{den.cluster?.Name ?? 'cluster'}.reg">Save {den.cluster?.Name ?? 'cluster'}.reg</a></p>
-    {#if IS_BUILT}
+    {#if simulator.isThere}
       <h2>A real cluster</h2>
       <p>See what happened there, and try what would happen: <RealFiles />. This cluster is not touched.</p>
     {/if}

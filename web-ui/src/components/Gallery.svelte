@@ -3,7 +3,8 @@
   import type { Scenario } from '../sim/gallery';
   import { story } from '../sim/lesson';
   import { playground } from '../sim/playground.svelte';
-  import { IS_BUILT, sim } from '../sim/sim.svelte';
+  import { simulator } from '../sim/presence.svelte';
+  import { sim } from '../sim/sim.svelte';
   import RealFiles from './RealFiles.svelte';
 
   let all = $state.raw<readonly Scenario[]>([]);
@@ -27,7 +28,9 @@
     </div>
     {#if !playground.isAlone}<button type="button" class="btn" onclick={() => (playground.isOpen = false)}>Close</button>{/if}
   </header>
-  {#if !IS_BUILT}
+  {#if simulator.state === 'coming'}
+    <p role="status">The lessons appear here once <code class="mono">cargo demo</code> has built the simulator; see its terminal.</p>
+  {:else if simulator.state === 'missing'}
     <p class="problem">The simulator is not part of this build. <code class="mono">rustup target add wasm32-unknown-unknown</code>, then build again.</p>
   {:else}
     <h2>Quorum, in eight lessons</h2>

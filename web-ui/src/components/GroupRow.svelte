@@ -8,7 +8,8 @@
   import { den } from '../lib/den.svelte';
   import { desk } from '../lib/desk.svelte';
   import { span } from '../lib/words';
-  import { IS_BUILT, sim } from '../sim/sim.svelte';
+  import { simulator } from '../sim/presence.svelte';
+  import { sim } from '../sim/sim.svelte';
   import { named } from '../sim/words';
   import ActionButton from './ActionButton.svelte';
   import ActionMenu from './ActionMenu.svelte';
@@ -52,7 +53,7 @@
       <ActionButton action={onlineGroup(name)} text="Bring online" icon="play" object={name} testid="online-{name}" />
       <ActionMenu label="Move" icon="arrow" object={name} testid="move-{name}" items={targets} />
     {/if}
-    {#if IS_BUILT && !sim.isOn && top !== undefined && isKnown}<button type="button" class="btn what" disabled={sim.isBusy} onclick={() => sim.whatIf([`fail ${named(top.Name)}`])}>What if it fails?</button>{/if}
+    {#if simulator.isThere && !sim.isOn && top !== undefined && isKnown}<button type="button" class="btn what" disabled={sim.isBusy} onclick={() => sim.whatIf([`fail ${named(top.Name)}`])}>What if it fails?</button>{/if}
   </div>
 </div>
 {#if isOpen}

@@ -5,7 +5,8 @@
   import { course } from '../lib/course.svelte';
   import { den } from '../lib/den.svelte';
   import { desk } from '../lib/desk.svelte';
-  import { IS_BUILT, sim } from '../sim/sim.svelte';
+  import { simulator } from '../sim/presence.svelte';
+  import { sim } from '../sim/sim.svelte';
   import { named } from '../sim/words';
   import ActionButton from './ActionButton.svelte';
   import Icon from './Icon.svelte';
@@ -59,7 +60,7 @@
         {/if}
         <ActionButton action={killNode(name)} text="Kill {name}" icon="bolt" testid="kill-{name}" danger />
       {/if}
-      {#if IS_BUILT && !sim.isOn && look === 'up'}<button type="button" class="btn what" data-testid="whatif-{name}" disabled={sim.isBusy} onclick={() => sim.whatIf([`kill ${named(name)}`])}>What if it dies?</button>{/if}
+      {#if simulator.isThere && !sim.isOn && look === 'up'}<button type="button" class="btn what" data-testid="whatif-{name}" disabled={sim.isBusy} onclick={() => sim.whatIf([`kill ${named(name)}`])}>What if it dies?</button>{/if}
     {/if}
     {#if node.StatusInformation === 'Quarantined'}<ActionButton action={clearQuarantine(name)} icon="play" object={name} testid="unquarantine-{name}" />{/if}
   </div>

@@ -3,7 +3,8 @@
   import { den } from '../lib/den.svelte';
   import { look } from '../lib/theme.svelte';
   import { playground } from '../sim/playground.svelte';
-  import { IS_BUILT, sim } from '../sim/sim.svelte';
+  import { simulator } from '../sim/presence.svelte';
+  import { sim } from '../sim/sim.svelte';
   import Find from './Find.svelte';
   import Icon from './Icon.svelte';
 
@@ -27,7 +28,7 @@
     <button type="button" class="btn" onclick={() => den.reconnect()}><Icon name="retry" size={12} />Try now</button>
   {/if}
   <Find />
-  {#if IS_BUILT && den.live !== null && !den.quorumLost}
+  {#if simulator.isThere && den.live !== null && !den.quorumLost}
     <button type="button" class="btn what hide-s" data-testid="simulate" title="Try things on a copy of the cluster, in this page" disabled={sim.isBusy} onclick={() => sim.copy()}>Simulate</button>
   {/if}
   <button type="button" class="btn hide-s" aria-pressed={look.isPresenting} title="Large, and only what an audience must see (Esc ends it)" onclick={() => look.present()}><Icon name="screen" />Present</button>

@@ -46,9 +46,6 @@ export interface Files {
 }
 type Wait = { done: (value: never) => void; fail: (error: Error) => void };
 
-/** The engine was part of the build. */
-export const IS_BUILT = __ENGINE__;
-
 class Sim {
   isOn = $state(false);
   /** It began as a copy of a cluster: of the live one, or of one that files describe. */
