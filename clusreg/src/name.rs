@@ -94,7 +94,11 @@ pub(crate) fn check_value_name(name: &str) -> Result<(), Error> {
 }
 
 fn has_control(name: &str) -> bool {
-    if name.is_ascii() { name.bytes().any(|byte| byte.is_ascii_control()) } else { name.contains(char::is_control) }
+    if name.is_ascii() {
+        name.bytes().fold(false, |any, byte| any | byte.is_ascii_control())
+    } else {
+        name.contains(char::is_control)
+    }
 }
 
 /// A text of the caller, short enough to be quoted in a message.

@@ -9,6 +9,8 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Index;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -20,7 +22,9 @@ const CHUNK: usize = 32;
 pub struct SharedMap<K, V> {
     /// None of them is empty.
     chunks: Arc<Vec<Chunk<K, V>>>,
-    len: usize,
+    len: u32,
+    /// Where the last key was found: most lookups are for the same key again. Any value is harmless.
+    hint: AtomicU32,
 }
 
 type Chunk<K, V> = Arc<Vec<(K, Arc<V>)>>;
@@ -40,18 +44,24 @@ impl<K, V> SharedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.place_by(|known| known.borrow().cmp(key))
+        let hint = self.hint.load(Relaxed) as usize;
+        let (chunk, place) = (hint / CHUNK, hint % CHUNK);
+        if self.chunks.get(chunk).and_then(|chunk| chunk.get(place)).is_some_and(|(known, _)| known.borrow() == key) {
+            return Ok((chunk, place));
+        }
+        let found = self.place_by(|known| known.borrow().cmp(key));
+        let (Ok((chunk, place)) | Err((chunk, place))) = found;
+        self.hint.store((chunk * CHUNK + place) as u32, Relaxed);
+        found
     }
 
     /// The same for a key that is told by how the others are ordered beside it.
     fn place_by(&self, order: impl Fn(&K) -> Ordering) -> Result<Position, Position> {
         let ends_before = |chunk: &Chunk<K, V>| chunk.last().is_some_and(|(last, _)| order(last).is_lt());
-        let at = self.chunks.partition_point(ends_before);
-        let Some(chunk) = self.chunks.get(at) else {
-            // Behind everything: it goes into the last chunk.
-            let last = self.chunks.len().saturating_sub(1);
-            return Err((last, self.chunks.get(last).map_or(0, |chunk| chunk.len())));
-        };
+        // What is behind all others belongs to the last chunk.
+        let Some((_, others)) = self.chunks.split_last() else { return Err((0, 0)) };
+        let at = others.partition_point(ends_before);
+        let chunk = &self.chunks[at];
         let found = chunk.binary_search_by(|(known, _)| order(known));
         found.map(|place| (at, place)).map_err(|place| (at, place))
     }
@@ -85,7 +95,7 @@ impl<K, V> SharedMap<K, V> {
     /// The number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.len
+        self.len as usize
     }
 
     /// Whether the map has no entries.
@@ -136,7 +146,14 @@ impl<K, V> SharedMap<K, V> {
             let order = match (olds.first(), news.first()) {
                 (None, None) => break,
                 _ if std::ptr::eq(olds, news) => {
-                    (old.entries, new.entries) = (&[], &[]);
+                    let same = old.later.iter().zip(new.later).take_while(|(was, is)| Arc::ptr_eq(was, is)).count();
+                    old = Iter { entries: &[], later: &old.later[same..] };
+                    new = Iter { entries: &[], later: &new.later[same..] };
+                    continue;
+                }
+                (Some((_, was)), Some((_, is))) if Arc::ptr_eq(was, is) => {
+                    let same = olds.iter().zip(news).take_while(|(was, is)| Arc::ptr_eq(&was.1, &is.1)).count();
+                    (old.entries, new.entries) = (&olds[same..], &news[same..]);
                     continue;
                 }
                 (Some((old, _)), Some((new, _))) => old.cmp(new),
@@ -145,9 +162,7 @@ impl<K, V> SharedMap<K, V> {
             };
             let was = if order.is_le() { old.next().map(|(_, value)| value) } else { None };
             let is = if order.is_ge() { new.next().map(|(_, value)| value) } else { None };
-            if was.map(std::ptr::from_ref) != is.map(std::ptr::from_ref) {
-                pairs.push((was, is));
-            }
+            pairs.push((was, is));
         }
         pairs
     }
@@ -172,12 +187,14 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         };
         self.len += 1;
         let chunks = Arc::make_mut(&mut self.chunks);
+        let is_last = chunk + 1 == chunks.len();
         let Some(entries) = chunks.get_mut(chunk).map(Arc::make_mut) else {
             return chunks.push(Arc::new(vec![(key, value)]));
         };
         entries.insert(place, (key, value));
         if entries.len() > CHUNK {
-            let rest = entries.split_off(CHUNK / 2);
+            // Ascending keys leave full chunks behind.
+            let rest = entries.split_off(if is_last && place == CHUNK { CHUNK } else { CHUNK / 2 });
             chunks.insert(chunk + 1, Arc::new(rest));
         }
     }
@@ -263,13 +280,13 @@ impl<'a, K, V> IntoIterator for &'a SharedMap<K, V> {
 
 impl<K, V> Clone for SharedMap<K, V> {
     fn clone(&self) -> SharedMap<K, V> {
-        SharedMap { chunks: Arc::clone(&self.chunks), len: self.len }
+        SharedMap { chunks: Arc::clone(&self.chunks), len: self.len, hint: self.hint.load(Relaxed).into() }
     }
 }
 
 impl<K, V> Default for SharedMap<K, V> {
     fn default() -> SharedMap<K, V> {
-        SharedMap { chunks: Arc::default(), len: 0 }
+        SharedMap { chunks: Arc::default(), len: 0, hint: 0.into() }
     }
 }
 
@@ -305,7 +322,7 @@ impl<K: Ord, V> Index<&K> for SharedMap<K, V> {
 
 impl<K: Serialize, V: Serialize> Serialize for SharedMap<K, V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.len))?;
+        let mut map = serializer.serialize_map(Some(self.len()))?;
         self.iter().try_for_each(|(key, value)| map.serialize_entry(key, value))?;
         map.end()
     }

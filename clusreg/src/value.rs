@@ -91,8 +91,11 @@ impl Value {
         if !matches!(self.kind, ValueType::SZ | ValueType::EXPAND_SZ | ValueType::LINK) {
             return None;
         }
-        let units = self.units();
-        Some(String::from_utf16_lossy(units.split(|unit| *unit == 0).next().unwrap_or_default()))
+        let units = self.data.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
+        let characters = char::decode_utf16(units.take_while(|unit| *unit != 0));
+        let mut text = String::with_capacity(self.data.len() / 2);
+        text.extend(characters.map(|decoded| decoded.unwrap_or(char::REPLACEMENT_CHARACTER)));
+        Some(text)
     }
 
     /// The value of a four-byte DWORD, in either byte order.

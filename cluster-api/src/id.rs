@@ -24,9 +24,9 @@ pub struct Guid(pub u128);
 impl fmt::Display for Guid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut text = [b'-'; 36];
-        let places = (0..36).filter(|at| !matches!(at, 8 | 13 | 18 | 23));
-        for (digit, at) in places.enumerate() {
-            text[at] = b"0123456789abcdef"[(self.0 >> (124 - 4 * digit)) as usize & 0xF];
+        let places = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+        for (byte, at) in self.0.to_be_bytes().into_iter().zip(places) {
+            [text[at], text[at + 1]] = [byte >> 4, byte & 0xF].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
         }
         f.write_str(std::str::from_utf8(&text).expect("it is ASCII"))
     }

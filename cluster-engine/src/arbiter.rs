@@ -314,8 +314,8 @@ impl Engine {
             Phase::Taking { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting(_) => return,
         };
         let mut notice = match self.is_quorate(self.now) {
-            true => self.event(1557, &[text]),
-            false => self.event(1573, &[&self.state().node_name(self.config.node), text]),
+            true => self.event::<1557>(&[text]),
+            false => self.event::<1573>(&[&self.state().node_name(self.config.node), text]),
         };
         notice.step = Some(ArbitrationStep::Refused);
         self.push(Effect::Notice(notice.into()));
@@ -343,7 +343,7 @@ impl Engine {
         if was_busy {
             self.push(Effect::WitnessEnd);
         }
-        let mut notice = self.event(1038, &[&name]);
+        let mut notice = self.event::<1038>(&[&name]);
         notice.step = Some(ArbitrationStep::Ended);
         self.push(Effect::Notice(notice.into()));
         self.pause_arbitration();
@@ -375,7 +375,7 @@ impl Engine {
         let mut notice = match state.quorum.witness.as_ref().filter(|w| w.kind == crate::quorum::Witness::FileShare) {
             Some(share) => {
                 let path = state.hive.sz(&format!("Resources\\{}\\Parameters", share.resource), "SharePath");
-                self.event(1564, &[&state.resource_name(share.resource), &path.unwrap_or_default(), &text])
+                self.event::<1564>(&[&state.resource_name(share.resource), &path.unwrap_or_default(), &text])
             }
             None => self.notice(Level::Warning, Component::Quorum, text),
         };
@@ -482,7 +482,7 @@ impl Engine {
             return;
         }
         self.give_up_witness("there is no quorum with it; the newest configuration gives votes to others");
-        self.push(Effect::Notice(self.event(1561, &[]).into()));
+        self.push(Effect::Notice(self.event::<1561>(&[]).into()));
         self.arbiter.futile = (self.arbiter.futile + 1).min(MOST_FUTILE);
         let pause = Millis((self.detection().0 * FUTILE_PAUSE) << self.arbiter.futile);
         self.arbiter.pause_until = Some(self.now + pause);

@@ -22,7 +22,8 @@ impl Engine {
             return;
         }
         let ends = action > LOG;
-        let mut notice = self.event(5377, &[&(slept.0 / 1000).to_string(), if ends { "ends now" } else { "goes on" }]);
+        let mut notice =
+            self.event::<5377>(&[&(slept.0 / 1000).to_string(), if ends { "ends now" } else { "goes on" }]);
         notice.why = vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
         self.push(Effect::Notice(notice.into()));
         if ends {

@@ -45,7 +45,7 @@ impl Engine {
             self.rejoining = Some(Rejoining { lineage: message.lineage, via: from, is_told: false });
             let name = self.state().node_name(from);
             let detail = format!("'{name}' belongs to lineage {}, this node to {own}", message.lineage);
-            self.push(Effect::Notice(self.event(5396, &[&detail]).into()));
+            self.push(Effect::Notice(self.event::<5396>(&[&detail]).into()));
         }
         false
     }
@@ -59,7 +59,7 @@ impl Engine {
         self.rejoining = Some(Rejoining { lineage: self.config.lineage, via, is_told: false });
         let name = self.state().node_name(via);
         let error = format!("'{name}' has seen it at a later log position");
-        self.push(Effect::Notice(self.event(1073, &[&error]).into()));
+        self.push(Effect::Notice(self.event::<1073>(&[&error]).into()));
         self.dismiss_clients();
     }
 

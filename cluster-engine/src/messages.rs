@@ -10,7 +10,7 @@ use crate::Level::{self, Critical, Error, Information, Warning};
 use crate::Subject;
 
 pub(crate) struct Message {
-    id: u32,
+    pub(crate) id: u32,
     pub(crate) level: Level,
     pub(crate) component: Component,
     about: About,
@@ -81,8 +81,15 @@ pub(crate) fn names(id: u32) -> impl Iterator<Item = &'static str> {
 }
 
 impl Message {
-    pub(crate) fn find(id: u32) -> Option<&'static Message> {
-        TABLE.iter().find(|message| message.id == id)
+    pub(crate) const fn find(id: u32) -> Option<&'static Message> {
+        let mut rest = TABLE;
+        while let [message, later @ ..] = rest {
+            if message.id == id {
+                return Some(message);
+            }
+            rest = later;
+        }
+        None
     }
 
     pub(crate) fn subject(&self, parameters: &[String]) -> Option<Subject> {
@@ -120,7 +127,7 @@ mod tests {
 
     #[test]
     fn an_event_is_data_until_it_is_read() {
-        let mut notice = Notice::of_event(Time(0), 1137, &["{error}", "no room"]);
+        let mut notice = Notice::of_event::<1137>(Time(0), &["{error}", "no room"]);
         assert_eq!((notice.words.as_str(), &notice.subject), ("", &Some(Subject::Group("{error}".into()))));
         assert_eq!(notice.text(), "Moving role '{error}' away for the drain failed: no room.");
         notice.event = Some(9999);

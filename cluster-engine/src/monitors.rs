@@ -30,7 +30,7 @@ impl Engine {
             let how = if has_crashed { "crashed" } else { "timed out" };
             let (type_name, dll_name) = state.library_of(*id);
             let is_separate = state.resources.get(id).is_none_or(|r| r.config.separate_monitor);
-            self.push(Effect::Notice(self.event(1230, &[&name, &type_name, &dll_name, call, how]).into()));
+            self.push(Effect::Notice(self.event::<1230>(&[&name, &type_name, &dll_name, call, how]).into()));
             if !is_separate {
                 // The culprit gets a monitor of its own from now on (reference 1.7).
                 let values = vec![("SeparateMonitor".to_owned(), Some(clusreg::Value::dword(1)))];
@@ -38,7 +38,7 @@ impl Engine {
                 self.requests.add(Command::SetProperties { object, values }, None, None);
             }
         }
-        self.push(Effect::Notice(self.event(1146, &[text]).into()));
+        self.push(Effect::Notice(self.event::<1146>(&[text]).into()));
         // A device that the dead monitor defended is defended no more.
         let quorum = self.state().quorum.witness.as_ref().map(|w| w.resource);
         if let Some(resource) = quorum.filter(|r| self.executor.monitor_of(*r) == Some(monitor) && is_lost(*r)) {

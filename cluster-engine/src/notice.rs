@@ -123,14 +123,28 @@ impl Notice {
 
     /// A local FailoverClustering event. Its level, component and subject come from the message table.
     ///
-    /// # Panics
-    /// When the table has no such event.
+    /// ```
+    /// let _ = cluster_engine::Notice::of_event::<1135>(cluster_engine::Time(0), &["n1"]);
+    /// ```
+    ///
+    /// An event that is not in the table does not compile:
+    ///
+    /// ```compile_fail
+    /// let _ = cluster_engine::Notice::of_event::<1>(cluster_engine::Time(0), &["n1"]);
+    /// ```
     #[must_use]
-    pub fn of_event(at: Time, id: u32, parameters: &[&str]) -> Notice {
-        let message = Message::find(id).expect("each event that we raise has a row in messages.rs");
+    pub fn of_event<const ID: u32>(at: Time, parameters: &[&str]) -> Notice {
+        Notice::of_message(
+            at,
+            const { Message::find(ID).expect("add a row for this event to messages.rs") },
+            parameters,
+        )
+    }
+
+    fn of_message(at: Time, message: &Message, parameters: &[&str]) -> Notice {
         let parameters: Vec<String> = parameters.iter().copied().map(str::to_owned).collect();
         let plain = Notice::new(at, message.level, message.component, String::new());
-        Notice { event: Some(id), subject: message.subject(&parameters), parameters, ..plain }
+        Notice { event: Some(message.id), subject: message.subject(&parameters), parameters, ..plain }
     }
 
     /// What happened, as a sentence.

@@ -106,7 +106,7 @@ impl Engine {
             true => "Every resource on this node is terminated",
             false => "Resources that may not run in isolation are terminated on this node",
         };
-        let mut notice = self.event(1177, &[ended]);
+        let mut notice = self.event::<1177>(&[ended]);
         notice.change = Some(Change::Quorum(false));
         let span = self.state().config.heartbeat_span;
         notice.why = vec![format!(
@@ -139,7 +139,7 @@ impl Engine {
         let needed = quorum::needed(&votes);
         let available = part.iter().filter(|id| votes.has_vote(**id)).count();
         let voters: Vec<String> = self.replica.voters().voters.iter().map(|v| state.voter_name(*v)).collect();
-        let mut notice = self.event(5398, &[&needed.to_string(), &available.to_string(), &voters.join(", ")]);
+        let mut notice = self.event::<5398>(&[&needed.to_string(), &available.to_string(), &voters.join(", ")]);
         notice.why = vec![
             "start the other nodes, or repair the network".to_owned(),
             "if they are gone for good: cluster node start NAME --force-quorum".to_owned(),
@@ -205,7 +205,7 @@ impl Engine {
         }
         let by = self.leader().map(|leader| self.state().node_name(leader)).unwrap_or_default();
         let until = self.state().quarantine_left(self.config.node);
-        self.push(Effect::Notice(self.event(1676, &[&by, &until]).into()));
+        self.push(Effect::Notice(self.event::<1676>(&[&by, &until]).into()));
     }
 
     /// Is a life heard that the state shows as a member? If not, there was no cluster a moment ago.

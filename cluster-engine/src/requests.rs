@@ -197,9 +197,13 @@ impl Queue {
         self.waiting.is_empty()
     }
 
-    pub(crate) fn applied(&mut self, id: RequestId) {
-        self.in_log.remove(&id);
-        self.waiting.remove(&id);
+    pub(crate) fn applied(&mut self, ids: impl Iterator<Item = RequestId>) {
+        if self.in_log.is_empty() && self.waiting.is_empty() {
+            return;
+        }
+        let ids: VecSet<RequestId> = ids.collect();
+        self.in_log.retain(|id| !ids.contains(id));
+        ids.iter().for_each(|id| drop(self.waiting.remove(id)));
     }
 
     /// Leadership is lost: the proposers send again to the next leader.

@@ -44,7 +44,7 @@ impl Engine {
             let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(id));
             let Some((_, network)) = self.state().wire_of(id) else { continue };
             let detail = format!("'{me}' does not hear '{name}', and both are members");
-            let mut notice = self.event(1129, &[&network, &detail]);
+            let mut notice = self.event::<1129>(&[&network, &detail]);
             notice.subject = Some(Subject::Node(name));
             notice.why = vec![format!("no heartbeat for {} ms, and the leader has not removed it", limit.0)];
             self.push(Effect::Notice(notice.into()));
@@ -64,6 +64,6 @@ impl Engine {
             return;
         }
         let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(from));
-        self.push(Effect::Notice(self.event(1592, &[&me, &name, &silence.0.to_string()]).into()));
+        self.push(Effect::Notice(self.event::<1592>(&[&me, &name, &silence.0.to_string()]).into()));
     }
 }

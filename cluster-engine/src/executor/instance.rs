@@ -14,6 +14,8 @@ pub(super) struct Instance {
     pub(super) monitor: MonitorKey,
     pub(super) spec: Arc<OpenSpec>,
     pub(super) open: Open,
+    /// Something is to be done once it is open. On most nodes an instance is only opened.
+    pub(super) is_awaited: bool,
     /// The call that the last attempt to open was for, if it was for one.
     pub(super) opened_for: Option<u64>,
     /// The generation of the last call issued for the state.

@@ -130,7 +130,8 @@ impl ClusterState {
         for victim in victims {
             let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else { continue };
             if self.later.capacity.preempted.insert(victim, id).is_none() {
-                effects.event(1251, &[&name, &lower]).why = vec!["the node has too little memory for both".to_owned()];
+                effects.event::<1251>(&[&name, &lower]).why =
+                    vec!["the node has too little memory for both".to_owned()];
             }
             effects.touch(victim);
         }

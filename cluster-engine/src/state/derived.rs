@@ -37,6 +37,7 @@ impl ClusterState {
             resource.inherit(&self.types);
             self.resource_names.change(resource.id, None, Some(&resource.config.name));
         }
+        self.dependents = self.groups.values().filter(|g| !g.config.providers.is_empty()).map(|g| g.id).collect();
         self.singles =
             self.resources.values().filter(|r| r.is_said_to(characteristics::SINGLE)).map(|r| r.id).collect();
     }
@@ -45,6 +46,10 @@ impl ClusterState {
         let Some(group) = self.groups.get_mut(&id) else { return };
         let config = GroupConfig::read(&self.hive, id);
         self.group_names.change(id, Some(&group.config.name), Some(&config.name));
+        match config.providers.is_empty() {
+            true => self.dependents.remove(&id),
+            false => self.dependents.insert(id),
+        };
         group.config = config.into();
     }
 
@@ -87,12 +92,16 @@ impl ClusterState {
 
     pub(super) fn add_group(&mut self, group: Group) {
         self.group_names.change(group.id, None, Some(&group.config.name));
+        if !group.config.providers.is_empty() {
+            self.dependents.insert(group.id);
+        }
         self.groups.insert(group.id, group);
     }
 
     pub(super) fn remove_group(&mut self, id: Guid) {
         if let Some(group) = self.groups.remove(&id) {
             self.group_names.change(id, Some(&group.config.name), None);
+            self.dependents.remove(&id);
         }
     }
 

@@ -128,7 +128,7 @@ impl ClusterState {
 
     fn tell_stays(&self, group: Guid, reason: &str, why: Vec<String>, effects: &mut Effects) {
         let Some(name) = self.groups.get(&group).map(|group| &group.config.name) else { return };
-        effects.event(1137, &[name, reason]).why = why;
+        effects.event::<1137>(&[name, reason]).why = why;
     }
 
     /// A resource was asked whether its group may be drained.
@@ -189,7 +189,7 @@ impl ClusterState {
             effects.node(Level::Information, Component::Rcm, &name, format!("Node '{name}' is drained."));
             DrainStatus::Completed
         } else {
-            effects.event(1677, &[&name, &left.join(", ")]);
+            effects.event::<1677>(&[&name, &left.join(", ")]);
             DrainStatus::Failed
         };
         if let Some(node) = self.nodes.get_mut(&id) {

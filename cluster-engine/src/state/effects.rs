@@ -41,8 +41,8 @@ impl Effects {
     }
 
     /// Raises an event of the message table.
-    pub(super) fn event(&mut self, id: u32, parameters: &[&str]) -> &mut Notice {
-        self.add(Notice::of_event(self.at, id, parameters))
+    pub(super) fn event<const ID: u32>(&mut self, parameters: &[&str]) -> &mut Notice {
+        self.add(Notice::of_event::<ID>(self.at, parameters))
     }
 
     fn add(&mut self, notice: Notice) -> &mut Notice {

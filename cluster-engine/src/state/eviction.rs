@@ -81,7 +81,7 @@ impl ClusterState {
         self.later.forget_node(id);
         self.later.evicted_at = Some(effects.at);
         self.forget_node_in_lists(id, effects);
-        effects.event(1011, &[&name]);
+        effects.event::<1011>(&[&name]);
     }
 
     /// AddEvictDelay: after an eviction a newcomer waits for so long. It is 60 s on a real cluster; here it counts when

@@ -80,9 +80,7 @@ impl ClusterState {
 
     /// When the delay of a set is over that a group waits for, or its patience.
     pub(super) fn group_order_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
-        let has_sets = self.hive.has_key(SETS);
-        let may_wait = move |group: &&Group| has_sets || !group.config.providers.is_empty();
-        let waiting = self.groups.values().filter(may_wait).filter(|group| self.has_waiting(group.id));
+        let waiting = self.may_wait().filter(|group| self.has_waiting(group.id));
         waiting.filter_map(|group| {
             let there = self.providers_there(group)?;
             let patience = self.waiting_since(group.id)? + self.config.group_dependency_timeout;
@@ -93,9 +91,7 @@ impl ClusterState {
 
     /// Groups that depend on something may go on when time passes, or when this group changes.
     pub(super) fn touch_dependents(&self, changed: Option<Guid>, effects: &mut Effects) {
-        let has_sets = self.hive.has_key(SETS);
-        let may_wait = |group: &&Group| has_sets || !group.config.providers.is_empty();
-        for group in self.groups.values().filter(may_wait) {
+        for group in self.may_wait() {
             if Some(group.id) != changed && self.has_waiting(group.id) {
                 effects.touch(group.id);
             }
@@ -110,6 +106,13 @@ impl ClusterState {
             None => format!("group set '{}'", self.hive.sz(&set_key(id), "Name").unwrap_or_default()),
         };
         self.providers_of(group).into_iter().filter(is_awaited).map(name).collect()
+    }
+
+    /// The groups that can have providers. Most clusters have none.
+    fn may_wait(&self) -> impl Iterator<Item = &Group> {
+        let has_sets = self.hive.has_key(SETS);
+        let direct = self.dependents.iter().take_while(move |_| !has_sets).filter_map(|id| self.groups.get(id));
+        self.groups.values().take_while(move |_| has_sets).chain(direct)
     }
 
     fn has_waiting(&self, group: Guid) -> bool {

@@ -50,7 +50,7 @@ impl ClusterState {
         // Before the fence nothing ends yet.
         let is_fenced =
             |group: &Group| self.nodes.get(&group.owner).is_none_or(|n| n.state != NodeState::Up && n.fenced);
-        let groups = self.groups.values().filter(move |group| any && is_fenced(group));
+        let groups = self.groups.values().take_while(move |_| any).filter(move |group| is_fenced(group));
         groups.filter_map(|group| self.stays_until(group))
     }
 
@@ -68,9 +68,9 @@ impl ClusterState {
             return;
         }
         let node = self.node_name(id);
-        effects.event(1673, &[&node]).why =
+        effects.event::<1673>(&[&node]).why =
             vec!["ResiliencyLevel is 2, and it runs groups that may go on for a while".to_owned()];
-        effects.event(1681, &[&node, &names.join(", ")]);
+        effects.event::<1681>(&[&node, &names.join(", ")]);
     }
 
     /// Nothing else of the node can be running; the time of what goes on counts from here.
@@ -98,7 +98,7 @@ impl ClusterState {
 
     pub(super) fn leave_isolation(&mut self, id: NodeId, effects: &mut Effects) {
         if self.later.isolated.remove(&id).is_some() {
-            effects.event(1680, &[&self.node_name(id)]);
+            effects.event::<1680>(&[&self.node_name(id)]);
         }
     }
 
@@ -123,7 +123,7 @@ impl ClusterState {
         }
         let stayed = self.groups.values().filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
         let names: Vec<String> = stayed.map(|g| format!("'{}'", g.config.name)).collect();
-        effects.event(1682, &[&name, &names.join(", ")]);
+        effects.event::<1682>(&[&name, &names.join(", ")]);
         Ok(Answer::Done)
     }
 }

@@ -160,9 +160,9 @@ fn tell_interface(interface: &str, node: &str, network: &str, state: InterfaceSt
         InterfaceState::Unavailable => tell("is not used"),
         InterfaceState::Up => tell("is up"),
         InterfaceState::Failed => {
-            effects.event(1127, &[interface, node, network]).why = vec!["no other node hears it there".to_owned()]
+            effects.event::<1127>(&[interface, node, network]).why = vec!["no other node hears it there".to_owned()]
         }
-        InterfaceState::Unreachable => _ = effects.event(1125, &[interface, node, network]),
+        InterfaceState::Unreachable => _ = effects.event::<1125>(&[interface, node, network]),
     }
 }
 
@@ -171,7 +171,7 @@ fn tell_network(name: &str, state: NetworkState, effects: &mut Effects) {
     match state {
         NetworkState::Unavailable => effects.tell(Level::Information, Component::Rgp, None, text("is not used")),
         NetworkState::Up => effects.tell(Level::Information, Component::Rgp, None, text("is up")),
-        NetworkState::Down => effects.event(1130, &[name]),
-        NetworkState::Partitioned => effects.event(1129, &[name, "some nodes do not hear each other there"]),
+        NetworkState::Down => effects.event::<1130>(&[name]),
+        NetworkState::Partitioned => effects.event::<1129>(&[name, "some nodes do not hear each other there"]),
     };
 }

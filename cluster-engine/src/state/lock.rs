@@ -56,7 +56,7 @@ impl ClusterState {
         let Some(locked) = self.locked_against(command) else { return Ok(()) };
         let name = locked.config.name.clone();
         let role = self.groups.get(&locked.group).map(|group| group.config.name.clone()).unwrap_or_default();
-        effects.event(1071, &[&name, &role, &locked.config.type_name]);
+        effects.event::<1071>(&[&name, &role, &locked.config.type_name]);
         let text = format!("Resource '{name}' is locked by its library. Wait until it is done, or ignore the lock.");
         Err(Refusal::new(code::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS, text).fact("Resource", &name))
     }

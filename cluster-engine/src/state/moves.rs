@@ -147,7 +147,7 @@ impl ClusterState {
                     if let Some(group) = self.groups.get_mut(&id) {
                         group.moving = None;
                     }
-                    effects.event(1155, &[&name, &to_name]).why = why;
+                    effects.event::<1155>(&[&name, &to_name]).why = why;
                     effects.touch(id);
                 }
             }

@@ -114,7 +114,7 @@ impl ClusterState {
         }
         let name = node.config.name.clone();
         if node.quarantined_until.is_some() {
-            let text = effects.event(1675, &[&name]).text().into_owned();
+            let text = effects.event::<1675>(&[&name]).text().into_owned();
             return Err(Refusal::new(code::ERROR_CLUSTER_NODE_QUARANTINED, text).fact("Node", &name));
         }
         if node.config.address != address {
@@ -126,8 +126,8 @@ impl ClusterState {
         self.later.cold.started.insert(id);
         self.later.leaving_until.remove(&id);
         // A failed resource is tried again when its node restarts (reference 2.2, PersistentState).
-        let on_this_node = |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
-        let resources: Vec<Guid> = self.resources.values().filter(on_this_node).map(|r| r.id).collect();
+        let owned = self.groups.values().filter(|group| group.owner == id);
+        let resources: clusreg::VecSet<Guid> = owned.flat_map(|group| &group.resources).copied().collect();
         for resource in resources {
             self.forget_failures(resource, effects);
         }
@@ -188,7 +188,7 @@ impl ClusterState {
         self.later.leaving_until.remove(&id);
         let name = node.config.name.clone();
         if was_member {
-            let notice = effects.event(1135, &[&name]);
+            let notice = effects.event::<1135>(&[&name]);
             notice.change = Some(Change::Member(false));
             notice.why = vec![
                 format!(
@@ -198,7 +198,7 @@ impl ClusterState {
                 "its groups move when it is certain that it has stopped them itself (fence delay)".to_owned(),
             ];
             if let Some((interface, network)) = self.wire_of(id) {
-                effects.event(1127, &[&interface, &name, &network]);
+                effects.event::<1127>(&[&interface, &name, &network]);
             }
             self.isolate(id, effects);
             self.count_departure(id, effects);

@@ -8,7 +8,6 @@ use super::command::Answer;
 use super::effects::Effects;
 use super::objects::{ClusterState, Group, MoveKind, NodeState, Resource, ResourceState};
 use super::placement;
-use super::stored::Later;
 use crate::Level;
 use crate::call::Cause;
 use crate::{Guid, NodeId};
@@ -381,17 +380,5 @@ impl ClusterState {
                 self.consider_failback(id, effects);
             }
         }
-    }
-
-    /// When the next timed action is due.
-    #[must_use]
-    pub fn next_deadline(&self) -> Option<crate::Time> {
-        let resources = self.resources.values().flat_map(|r| [r.restart_at, r.retry_at]);
-        let groups = self.groups.values().flat_map(|g| [g.start_at, g.failback_at]);
-        let nodes = self.nodes.values().map(|n| n.quarantined_until.filter(|t| *t != super::quarantine::UNTIL_CLEARED));
-        let Later { cold, leaving_until, capacity, .. } = &self.later;
-        let later = leaving_until.values().copied().chain(cold.until).chain(capacity.balance_at);
-        let all = resources.chain(groups).chain(nodes).flatten().chain(self.whole.until).chain(later);
-        all.chain(self.group_order_deadlines()).chain(self.isolation_deadlines()).chain(self.former_deadlines()).min()
     }
 }

@@ -41,7 +41,7 @@ impl ClusterState {
         let until = duration.map_or(UNTIL_CLEARED, |d| at + d);
         node.quarantined_until = Some(until);
         let name = node.config.name.clone();
-        let notice = effects.event(1672, &[&name, &threshold.to_string(), &span(duration)]);
+        let notice = effects.event::<1672>(&[&name, &threshold.to_string(), &span(duration)]);
         notice.why = vec![
             format!("QuarantineThreshold is {threshold}"),
             format!("cluster node start {name} --clear-quarantine lets it in at once"),

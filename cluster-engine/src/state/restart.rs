@@ -34,7 +34,7 @@ impl ClusterState {
         let (group_id, at) = (group.id, effects.at);
         let type_name = &resource.config.type_name;
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
-        effects.event(1069, &[&name, &group_name, type_name, &cause.to_string(), &code]);
+        effects.event::<1069>(&[&name, &group_name, type_name, &cause.to_string(), &code]);
         if let Some((event, text, facts)) = named_event::find(&cause, &name) {
             let notice = effects.resource(Level::Error, &name, text);
             (notice.event, notice.parameters) = (Some(event), facts);
@@ -93,15 +93,15 @@ impl ClusterState {
             ) {
                 Failover::Moving => {
                     if self.quorum.witness.as_ref().is_some_and(|witness| witness.resource == id) {
-                        effects.event(1558, &[&name]);
+                        effects.event::<1558>(&[&name]);
                     }
                     return;
                 }
-                Failover::Refused(why) => effects.event(1254, &[&group_name]).why = why,
+                Failover::Refused(why) => effects.event::<1254>(&[&group_name]).why = why,
             }
         }
         self.arm_retry(id, effects);
-        effects.event(1205, &[&group_name]).why = vec![count_text, why_not_here];
+        effects.event::<1205>(&[&group_name]).why = vec![count_text, why_not_here];
     }
 
     /// The application inside a resource has failed, say that of a virtual machine. The resource itself runs, and
@@ -120,7 +120,7 @@ impl ClusterState {
             return Ok(Answer::Done);
         }
         let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
-        effects.event(1250, &[&name, &group_name, &code.to_string()]).why =
+        effects.event::<1250>(&[&name, &group_name, &code.to_string()]).why =
             vec![format!("EmbeddedFailureAction is {action}")];
         if action == LOG_INSIDE {
             self.later.failed_inside.insert(id);

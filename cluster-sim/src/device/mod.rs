@@ -83,9 +83,11 @@ impl Device {
     /// The witness kind of the named resource type.
     #[must_use]
     pub fn kind_of(type_name: &str) -> Option<Witness> {
-        if cluster_api::names::same(type_name, DISK_TYPE) {
+        // Asked for every instance of every node; the length spares reading the name.
+        let is = |known: &str| known.len() == type_name.len() && cluster_api::names::same(type_name, known);
+        if is(DISK_TYPE) {
             Some(Witness::Disk)
-        } else if cluster_api::names::same(type_name, SHARE_TYPE) {
+        } else if is(SHARE_TYPE) {
             Some(Witness::FileShare)
         } else {
             None

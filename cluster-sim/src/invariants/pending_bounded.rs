@@ -39,8 +39,8 @@ impl PendingBounded {
             };
             for resource in state.resources.values() {
                 let key = (machine.id, resource.id);
-                let is_owner = state.groups.get(&resource.group).is_some_and(|g| g.owner == machine.id);
-                if !is_owner || !resource.state.has_call() || world.hosted.contains(&resource.id) {
+                let is_owner = || state.groups.get(&resource.group).is_some_and(|g| g.owner == machine.id);
+                if !resource.state.has_call() || !is_owner() || world.hosted.contains(&resource.id) {
                     self.since.remove(&key);
                     continue;
                 }

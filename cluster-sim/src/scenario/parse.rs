@@ -161,7 +161,7 @@ pub fn forms() -> impl Iterator<Item = &'static str> {
 pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
     let mut script = Script::default();
     let mut failures = Vec::new();
-    let mut known = Known { groups: CORE_GROUPS.map(str::to_owned).to_vec(), ..Known::default() };
+    let mut known = Known { groups: CORE_GROUPS.into_iter().map(str::to_owned).collect(), ..Known::default() };
     let mut has_begun = false;
     for (number, raw) in text.lines().enumerate() {
         let line = number + 1;
@@ -207,6 +207,8 @@ pub struct Names {
 /// The parse error.
 pub fn parse_line(line: &str, names: Names) -> Result<StepKind, Failure> {
     let Names { nodes, groups, resources, devices, networks } = names;
+    let [nodes, groups, resources, networks] =
+        [nodes, groups, resources, networks].map(|all| all.into_iter().collect());
     let mut known = Known { nodes, groups, resources, devices, networks };
     read_line(without_comment(line), &mut known, &mut true).map_err(|fault| Failure {
         line: 1,

@@ -22,12 +22,47 @@ struct Word {
 /// The names that a script has given so far.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Known {
-    pub(super) nodes: Vec<String>,
-    pub(super) groups: Vec<String>,
-    pub(super) resources: Vec<String>,
+    pub(super) nodes: NameList,
+    pub(super) groups: NameList,
+    pub(super) resources: NameList,
     /// Quorum devices; they are resources too.
     pub(super) devices: Vec<(String, Witness)>,
-    pub(super) networks: Vec<String>,
+    pub(super) networks: NameList,
+}
+
+/// Names in the order of the script, with an index: there may be thousands.
+#[derive(Clone, Debug, Default)]
+pub(super) struct NameList {
+    names: Vec<String>,
+    by_folded: clusreg::VecMap<String, usize>,
+}
+
+impl NameList {
+    pub(super) fn push(&mut self, name: String) {
+        self.by_folded.entry(cluster_api::names::fold(&name)).or_insert(self.names.len());
+        self.names.push(name);
+    }
+
+    /// The name as it was first written.
+    pub(super) fn find(&self, name: &str) -> Option<&String> {
+        cluster_api::names::folded(name, |folded| self.by_folded.get(folded)).map(|at| &self.names[*at])
+    }
+}
+
+impl FromIterator<String> for NameList {
+    fn from_iter<T: IntoIterator<Item = String>>(names: T) -> NameList {
+        let mut list = NameList::default();
+        names.into_iter().for_each(|name| list.push(name));
+        list
+    }
+}
+
+impl std::ops::Deref for NameList {
+    type Target = [String];
+
+    fn deref(&self) -> &[String] {
+        &self.names
+    }
 }
 
 /// The words of one line, read from the left.
@@ -213,10 +248,10 @@ impl Words {
     }
 
     /// A name that exists, written as it was first.
-    pub(super) fn known(&mut self, what: &str, lists: &[&Vec<String>]) -> Result<String, String> {
+    pub(super) fn known(&mut self, what: &str, lists: &[&NameList]) -> Result<String, String> {
         let name = self.take(&format!("the name of {what}"))?;
         let all = || lists.iter().flat_map(|list| list.iter());
-        match all().find(|k| cluster_api::names::same(k, &name)) {
+        match lists.iter().find_map(|list| list.find(&name)) {
             Some(known) => Ok(known.clone()),
             None => {
                 let names: Vec<&str> = all().map(String::as_str).collect();
@@ -236,9 +271,9 @@ impl Words {
         self.several("a group", &known.groups)
     }
 
-    fn several(&mut self, what: &str, known: &Vec<String>) -> Result<Vec<String>, String> {
+    fn several(&mut self, what: &str, known: &NameList) -> Result<Vec<String>, String> {
         let mut all = vec![self.known(what, &[known])?];
-        while self.peek_name().is_some_and(|n| known.iter().any(|k| cluster_api::names::same(k, n))) {
+        while self.peek_name().is_some_and(|n| known.find(n).is_some()) {
             all.push(self.known(what, &[known])?);
         }
         Ok(all)

@@ -151,7 +151,7 @@ fn look(folder: &Path, name: &str, places: &mut VecMap<u32, String>) {
         let source = std::fs::read_to_string(entry.path()).expect("a source file");
         let code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
         for line in code.take_while(|line| !line.contains("mod tests {")) {
-            for mark in ["event(", "of_event(now, ", "(event ", "explain(\""] {
+            for mark in ["event(", "event::<", "(event ", "explain(\""] {
                 for rest in line.split(mark).skip(1) {
                     let digits = rest.trim_start_matches(|sign: char| mark == "explain(\"" && !sign.is_ascii_digit());
                     let id: String = digits.chars().take_while(char::is_ascii_digit).collect();

@@ -132,16 +132,19 @@ fn play_file(file: &Path, update: bool) -> Result<Played, Trouble> {
             return Ok(Played { file: name, text: String::new(), report, updated: false, stage });
         }
     };
-    let report = scenario::run(&text);
-    if update && report.verdict != Verdict::Unreadable {
+    if update {
+        // Without its log only the story can fail, and then the old log is worth keeping.
+        let report = scenario::run(golden::split(&text).0);
         let new = golden::rewritten(&text, &report.log);
-        // Played again: what is left now is wrong with the story, and then the old log is worth keeping.
-        let again = scenario::run(&new);
-        if again.verdict == Verdict::Passed && new != text {
-            replace(file, &new)?;
-            return Ok(Played { file: name, text: new, report: again, updated: true, stage: StageKind::Simulated });
+        if report.verdict == Verdict::Passed && new.len() <= SCENARIO_BYTES {
+            let updated = new != text;
+            if updated {
+                replace(file, &new)?;
+            }
+            return Ok(Played { file: name, text: new, report, updated, stage: StageKind::Simulated });
         }
     }
+    let report = scenario::run(&text);
     Ok(Played { file: name, text, report, updated: false, stage: StageKind::Simulated })
 }
 

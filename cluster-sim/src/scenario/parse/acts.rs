@@ -166,7 +166,7 @@ pub(super) fn wire(words: &mut Words, known: &Known, cut: bool) -> Meaning {
     }
     if words.take_if("storage") {
         if !cut && words.is_at_end() {
-            return Ok(fault(Fault::Storage { nodes: known.nodes.clone(), cut }));
+            return Ok(fault(Fault::Storage { nodes: known.nodes.to_vec(), cut }));
         }
         words.keyword("of")?;
         return Ok(fault(Fault::Storage { nodes: words.nodes(known)?, cut }));
@@ -232,15 +232,17 @@ pub(super) fn partition(words: &mut Words, known: &mut Known) -> Meaning {
 
 /// Does the line begin with a resource and what it does? A resource may be called like a word of the language.
 pub(super) fn is_manner(words: &Words, known: &Known) -> bool {
+    if words.peek_name().and_then(|name| known.resources.find(name)).is_none() {
+        return false;
+    }
     let mut words = words.clone();
-    let is_resource = words.resource(known).is_ok();
-    is_resource && MANNERS.iter().any(|(word, _)| words.take_if(word))
+    words.resource(known).is_ok() && MANNERS.iter().any(|(word, _)| words.take_if(word))
 }
 
 /// A resource and what it does from now on.
 pub(super) fn manner(words: &mut Words, known: &Known) -> Meaning {
     let name = words.peek_name().unwrap_or_default().to_owned();
-    if !known.resources.iter().any(|r| cluster_api::names::same(r, &name)) {
+    if known.resources.find(&name).is_none() {
         let resources = match known.resources.is_empty() {
             true => "none so far".to_owned(),
             false => known.resources.join(", "),

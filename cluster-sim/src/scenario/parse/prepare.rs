@@ -79,9 +79,7 @@ fn device(words: &mut Words, known: &mut Known, kind: Witness, what: &str, optio
 /// A name that nothing has yet: lines name groups, resources and nodes without saying which they mean.
 fn new_name(words: &mut Words, known: &Known, what: &str) -> Result<String, String> {
     let name = words.take(&format!("the name of a {what}"))?;
-    let taken =
-        known.nodes.iter().chain(&known.groups).chain(&known.resources).any(|k| cluster_api::names::same(k, &name));
-    if taken {
+    if [&known.nodes, &known.groups, &known.resources].iter().any(|list| list.find(&name).is_some()) {
         return Err(format!("'{name}' is the name of something else already"));
     }
     Ok(name)

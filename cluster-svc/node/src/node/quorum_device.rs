@@ -128,7 +128,7 @@ impl Node {
         let name = self.parts.facts.name.clone();
         let cluster = self.parts.engine.state().config.name.clone();
         let now = self.parts.clock.shown();
-        self.tell(Notice::of_event(now, 1093, &[&name, &cluster, &reason]).into());
+        self.tell(Notice::of_event::<1093>(now, &[&name, &cluster, &reason]).into());
         self.bump();
     }
 }
