@@ -3,6 +3,7 @@
 //! Tests stay behind, and in the manifests what belongs to them.
 
 use std::fs::File;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
@@ -45,7 +46,10 @@ fn main() {
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
     let packed = File::create(out.join("sources.gz")).expect("the folder is cargo's own for this");
     let mut packed = GzEncoder::new(packed, Compression::best());
-    serde_json::to_writer(&mut packed, &sources.collect::<Vec<_>>()).expect("plain texts");
+    for (path, text) in sources {
+        let text = text.split("\n#[cfg(test)]\nmod tests {\n").next().unwrap_or_default();
+        write!(packed, "{path}\n{text}\0").expect("there is room");
+    }
     packed.finish().expect("there is room");
     std::fs::copy(root.join("Cargo.toml"), out.join("workspace.toml")).expect("the manifest of the workspace");
 }

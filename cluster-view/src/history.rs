@@ -6,6 +6,7 @@ use std::str::FromStr;
 use cluster_engine::Time;
 use cluster_engine::{Change, Level, LogPlace, Notice, Processes, Subject};
 use serde::{Deserialize, Serialize};
+use time::UtcDateTime;
 
 use super::{ClusterView, GroupView, NodeView, QuorumView, ResourceView, Sight};
 
@@ -211,7 +212,7 @@ impl Snapshot {
 /// A time as clients see it, with milliseconds: `2026-01-31T12:00:00.123Z`.
 #[must_use]
 pub fn rfc3339(time: Time) -> String {
-    let ms = i64::try_from(time.0).unwrap_or(i64::MAX);
-    let stamp = jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX);
-    format!("{stamp:.3}")
+    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).unwrap_or(UtcDateTime::MAX);
+    let (hour, minute, second, ms) = at.as_hms_milli();
+    format!("{}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z", at.date())
 }

@@ -4,7 +4,7 @@ use flate2::read::GzDecoder;
 
 use crate::File;
 
-/// Path and text of each file, collected by `build.rs`.
+/// For each file a line with its path, its text and a NUL; collected by `build.rs`.
 const SOURCES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/sources.gz"));
 /// The manifest of the workspace that they come from.
 const WORKSPACE: &str = include_str!(concat!(env!("OUT_DIR"), "/workspace.toml"));
@@ -15,14 +15,14 @@ const LEFT_OUT: [&str; 4] = ["[dev-dependencies]", "[[test]]", "[[example]]", "[
 /// The files of the folder `wolfden`.
 #[must_use]
 pub fn sources() -> Vec<File> {
-    let sources: Vec<(String, String)> =
-        serde_json::from_reader(GzDecoder::new(SOURCES)).expect("`build.rs` has written it");
+    let all = std::io::read_to_string(GzDecoder::new(SOURCES)).expect("`build.rs` has written it");
+    let sources: Vec<(&str, &str)> = all.split('\0').filter_map(|file| file.split_once('\n')).collect();
     let mut members: Vec<&str> = sources.iter().filter_map(|(path, _)| path.strip_suffix("/Cargo.toml")).collect();
     members.sort_unstable();
     let workspace = File { path: "Cargo.toml".to_owned(), text: workspace(&members) };
     let files = sources.into_iter().map(|(path, text)| {
-        let text = if path.ends_with("Cargo.toml") { manifest(&text) } else { text };
-        File { path, text }
+        let text = if path.ends_with("Cargo.toml") { manifest(text) } else { text.to_owned() };
+        File { path: path.to_owned(), text }
     });
     [workspace].into_iter().chain(files).collect()
 }

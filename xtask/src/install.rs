@@ -120,9 +120,11 @@ fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
     Ok(products.join("installed"))
 }
 
-/// Cargo's arguments for the profile `installed`, with the linker's savings that this system supports: a profile cannot ask for them.
+/// Cargo's arguments for the profile `installed`, with the size savings that this system supports: a profile cannot ask for them.
 pub(crate) fn profile(products: &Path) -> [String; 4] {
-    const SAVINGS: [&str; 2] = ["-Clink-arg=-Wl,-z,pack-relative-relocs", "-Clink-arg=-Wl,--icf=all"];
+    // With frame pointers, the unwinding tables need no row for each push and pop.
+    const SAVINGS: [&str; 3] =
+        ["-Cforce-frame-pointers=yes", "-Clink-arg=-Wl,-z,pack-relative-relocs", "-Clink-arg=-Wl,--icf=all"];
     let (source, program) = (products.join("probe.rs"), products.join("probe"));
     let succeeds = |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
     let works = |flag: &&str| {

@@ -22,6 +22,7 @@ mod cargo;
 mod demo;
 mod install;
 mod simulator;
+#[cfg(feature = "tables")]
 mod tables;
 mod windows;
 
@@ -42,6 +43,7 @@ fn main() -> ExitCode {
     let done = match words.as_deref() {
         Some(["demo", rest @ ..]) => demo::run(root(), rest),
         Some(["simulator-for", demo]) => demo::build_simulator(root(), demo),
+        #[cfg(feature = "tables")]
         Some(["tables"]) => tables::write(root()),
         Some(["windows"]) => windows::build(windows::Profile::Dev).map_err(|problem| problem.to_string()),
         Some(["windows", "--release"]) => {

@@ -3,7 +3,8 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use jiff::{Span, Timestamp};
+use cluster_engine::Millis;
+use cluster_node::clock::Clock;
 use reqwest::Method;
 use resapi_sys_mock::access;
 use serde_json::{Value, json};
@@ -73,8 +74,7 @@ async fn of_node(session: &Session, node: &NodeView, answered_by: &str) -> Resul
 
 /// So many minutes ago, as the log writes its times (reference 10.3).
 fn beginning(minutes: u32) -> String {
-    let then = Timestamp::now().saturating_sub(Span::new().minutes(i64::from(minutes)));
-    then.unwrap_or(Timestamp::UNIX_EPOCH).strftime("%Y/%m/%d-%H:%M:%S%.3f").to_string()
+    cluster_node::log::stamp(Clock::start().shown() - Millis::seconds(u64::from(minutes) * 60))
 }
 
 /// The log from the first line on that is not older.

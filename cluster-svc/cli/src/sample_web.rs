@@ -13,6 +13,9 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
 use clap::Parser;
+use cluster_engine::Time;
+use cluster_node::clock::Clock;
+use cluster_view::rfc3339;
 use serde_json::{Value, json};
 
 /// The variable in which a monitor tells what it starts the name of the node.
@@ -32,7 +35,7 @@ struct Options {
 
 struct Sample {
     node: String,
-    started: jiff::Timestamp,
+    started: Time,
     visitors: AtomicU64,
 }
 
@@ -58,7 +61,7 @@ async fn serve(options: &Options) -> std::io::Result<()> {
     let listener = tokio::net::TcpListener::bind((options.address, options.port)).await?;
     let sample = Sample {
         node: std::env::var(NODE_VARIABLE).unwrap_or_else(|_| "unknown".to_owned()),
-        started: jiff::Timestamp::now(),
+        started: Clock::start().shown(),
         visitors: AtomicU64::new(0),
     };
     println!("serving http://{}/", listener.local_addr()?);
@@ -69,8 +72,8 @@ async fn answer(State(sample): State<Arc<Sample>>) -> Json<Value> {
     Json(json!({
         "Node": sample.node,
         "ProcessId": std::process::id(),
-        "Started": format!("{:.0}", sample.started),
-        "Time": format!("{:.3}", jiff::Timestamp::now()),
+        "Started": rfc3339(sample.started),
+        "Time": rfc3339(Clock::start().shown()),
         "Visitor": sample.visitors.fetch_add(1, Ordering::Relaxed) + 1,
     }))
 }

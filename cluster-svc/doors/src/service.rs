@@ -374,7 +374,8 @@ async fn serve(prepared: Prepared, options: &RunOptions, mut ends: watch::Receiv
         handle.stop_now();
     });
     say(&greeting);
-    let result = node.await;
+    // As a task: before it polls its main future, the runtime makes a system call, which every message would wait for.
+    let result = tokio::spawn(node).await.unwrap_or_else(|error| Err(error.to_string()));
     // What clients have been answered reaches them.
     for server in servers {
         server.end(ANSWERS_LIMIT).await;

@@ -14,6 +14,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use cluster_engine::Time;
 use cluster_engine::state::ClusterConfig;
 use cluster_engine::{Level, Notice};
+use time::UtcDateTime;
 
 use super::clock::Clock;
 
@@ -248,10 +249,11 @@ fn format(line: &LogLine) -> String {
 }
 
 /// `YYYY/MM/DD-HH:MM:SS.mmm` in GMT.
-fn stamp(at: Time) -> String {
-    let timestamp =
-        i64::try_from(at.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok()).unwrap_or_default();
-    timestamp.strftime("%Y/%m/%d-%H:%M:%S.%3f").to_string()
+#[must_use]
+pub fn stamp(at: Time) -> String {
+    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(at.0) * 1_000_000).unwrap_or(UtcDateTime::UNIX_EPOCH);
+    let ((year, month, day), (hour, minute, second, ms)) = (at.to_calendar_date(), at.as_hms_milli());
+    format!("{year}/{:02}/{day:02}-{hour:02}:{minute:02}:{second:02}.{ms:03}", u8::from(month))
 }
 
 #[cfg(test)]

@@ -118,8 +118,8 @@ fn notice_in(event: &str) -> Option<Value> {
 
 /// `2026-01-31T12:00:00.123Z`.
 fn time_of(text: &str) -> Option<Time> {
-    let stamp: jiff::Timestamp = text.parse().ok()?;
-    u64::try_from(stamp.as_millisecond()).ok().map(Time)
+    let stamp = time::UtcDateTime::parse(text, &time::format_description::well_known::Rfc3339).ok()?;
+    u64::try_from(stamp.unix_timestamp_nanos() / 1_000_000).ok().map(Time)
 }
 
 /// `120.3`.
