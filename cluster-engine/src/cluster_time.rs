@@ -12,11 +12,15 @@
 //!    a minute from the median of all clocks, the leader uses the median.
 //! 3. A stamp can therefore be more than a minute before the previous one. This is a correction: applying the entry
 //!    subtracts the difference from every time in the state, so running delays keep their length (`state::correction`).
-//! 4. Cluster time jumps forward if it was far behind, and the deadlines it passes become due. It never does so while a
-//!    node is isolated: that node times its groups itself, and they must not start elsewhere early.
+//! 4. Cluster time jumps forward if it was behind, and the deadlines it passes become due. It never does so, not even by
+//!    a second, while the cluster waits out a period that another node times itself: the groups of an isolated node
+//!    must not start elsewhere early. A new leader then adds to the last stamp what has elapsed since it applied it.
+//! 5. That takes the very last stamp, so such a leader first applies its whole log. So does one that leads through a
+//!    witness that is ahead of it: it may not know of the wait yet.
 
 use crate::Time;
 use crate::engine::Engine;
+use crate::replica::Replica;
 use crate::state::limits::CLOCKS_DIFFER;
 
 impl Engine {
@@ -29,15 +33,29 @@ impl Engine {
 
     /// This node leads from now on.
     pub(crate) fn begin_cluster_time(&mut self) {
-        let (stamp, clock) = (self.state().at, self.clock());
-        let first = if self.may_go_on_at(clock, stamp) { stamp.max(clock) } else { stamp };
+        let must_wait = |leading: &&Replica| !self.may_jump() || leading.committed() > self.state().applied;
+        self.stamps_after = self.leading().filter(must_wait).map(Replica::last_index);
+        self.continue_cluster_time();
+    }
+
+    fn continue_cluster_time(&mut self) {
+        let stamp = self.state().at;
+        let first = if self.may_jump() { stamp.max(self.clock()) } else { stamp + self.now.since(self.stamp_seen) };
         self.time_base = Some((first, self.now));
         self.keep_cluster_time();
     }
 
-    /// May cluster time go on at `next`, after `last`?
-    fn may_go_on_at(&self, next: Time, last: Time) -> bool {
-        next.since(last) <= CLOCKS_DIFFER || self.state().later.isolated.is_empty()
+    /// May this leader stamp entries (rule 5)?
+    pub(crate) fn knows_cluster_time(&mut self) -> bool {
+        let applied = self.state().applied;
+        if self.stamps_after.take_if(|index| *index <= applied).is_some() {
+            self.continue_cluster_time();
+        }
+        self.stamps_after.is_none()
+    }
+
+    fn may_jump(&self) -> bool {
+        self.state().later.isolated.is_empty() && self.state().former_deadlines().next().is_none()
     }
 
     /// Goes by the middle clock when it has turned out that cluster time is far off.
@@ -53,7 +71,7 @@ impl Engine {
             () if own.apart(middle) > CLOCKS_DIFFER => runs,
             () => runs.max(own),
         };
-        if right != runs && self.may_go_on_at(right, runs) {
+        if right < runs || right > runs && self.may_jump() {
             self.time_base = Some((right, self.now));
         }
     }

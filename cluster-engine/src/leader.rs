@@ -19,6 +19,8 @@ pub(crate) struct Duties {
     down: clusreg::VecMap<NodeId, u64>,
     fence: clusreg::VecMap<NodeId, u64>,
     links: Option<u64>,
+    /// When the next node is to be declared down or fenced, unless it is heard before.
+    pub(crate) next_verdict: Option<Time>,
     /// When leadership was last handed over: not again at once, so that two voters never play ball with it.
     handed_over: Option<Time>,
 }
@@ -35,7 +37,7 @@ impl Duties {
 
     /// Everything that was asked for, when leadership ends.
     fn take_all(&mut self) -> Vec<u64> {
-        let Duties { tick, down, fence, links, handed_over: _ } = std::mem::take(self);
+        let Duties { tick, down, fence, links, next_verdict: _, handed_over: _ } = std::mem::take(self);
         tick.into_iter().chain(links).chain(down.into_values()).chain(fence.into_values()).collect()
     }
 }
@@ -68,6 +70,9 @@ impl Engine {
 
     /// Cluster time has come to something.
     fn watch_deadlines(&mut self) {
+        if !self.knows_cluster_time() {
+            return;
+        }
         let now = self.cluster_time();
         let Some(state) = &self.state else { return };
         self.timers.follow(state);
@@ -87,12 +92,19 @@ impl Engine {
         let (detection, fence) = (self.detection(), fence_length(self.state().longest_detection()));
         let past = self.past_contact();
         let mut commands = Vec::new();
+        let mut next: Option<Time> = None;
+        let mut has_come = |at: Time| {
+            if self.now < at {
+                next = Some(next.map_or(at, |next| next.min(at)));
+            }
+            self.now >= at
+        };
         for node in self.state().nodes.values().filter(|n| n.id != me && n.incarnation != 0) {
             let (id, incarnation, down_at) = (node.id, node.incarnation, node.down_at);
             let heard = self.membership.last_heard(id).unwrap_or(self.membership.started());
             match node.state {
                 NodeState::Up | NodeState::Joining => {
-                    if self.now.since(heard) >= detection && !self.is_asked(self.duties.down.get(&id)) {
+                    if has_come(heard + detection) && !self.is_asked(self.duties.down.get(&id)) {
                         commands.push((id, Command::NodeDown { node: id, incarnation }));
                     }
                 }
@@ -100,13 +112,14 @@ impl Engine {
                 NodeState::Down => {
                     // The lease of a life that has ended is still in force for what its monitors run.
                     let last_proof = past.map(|past| past.max(heard));
-                    let is_safe = last_proof.is_some_and(|t| self.now >= t + fence);
+                    let is_safe = last_proof.is_some_and(|t| has_come(t + fence));
                     if (is_safe || self.config.sabotage.no_fence_delay) && !self.is_asked(self.duties.fence.get(&id)) {
                         commands.push((id, Command::NodeFenced { node: id, incarnation, down_at }));
                     }
                 }
             }
         }
+        self.duties.next_verdict = next;
         for (id, command) in commands {
             let is_down = matches!(command, Command::NodeDown { .. });
             let Some(sequence) = self.requests.add(command, None, None) else { continue };
@@ -132,7 +145,10 @@ impl Engine {
 
     /// Many waiting proposals go into one entry, and the next entry waits until the disk has the last one.
     fn propose(&mut self) {
-        while !self.queue.is_empty() && self.leading().is_some_and(Replica::can_take_proposals) {
+        while !self.queue.is_empty()
+            && self.knows_cluster_time()
+            && self.leading().is_some_and(Replica::can_take_proposals)
+        {
             let mut batch = LogBatch { at: self.cluster_time(), proposals: self.queue.next_entry() };
             let bytes = loop {
                 let bytes = batch.to_bytes();

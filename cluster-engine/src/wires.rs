@@ -6,7 +6,7 @@
 //! 2. It is reachable again, or returns from a silence that nearly got it removed: communication is restored (event
 //!    1592).
 
-use clusreg::VecSet;
+use clusreg::{VecMap, VecSet};
 
 use crate::engine::Engine;
 use crate::event::Effect;
@@ -23,6 +23,8 @@ const NEARLY_REMOVED: u64 = 2;
 pub(crate) struct Wires {
     /// The last time at which it had no standing in the cluster, and no business to judge others.
     outside: Time,
+    /// When each other node was last seen not to be a member. Its silence of that time says nothing about a wire.
+    absent: VecMap<NodeId, Time>,
     /// Members that are not heard.
     silent: VecSet<NodeId>,
 }
@@ -34,9 +36,14 @@ impl Engine {
             self.wires.outside = self.now;
             return;
         }
+        for node in self.state.iter().flat_map(|state| state.nodes.values()).filter(|node| node.state != NodeState::Up)
+        {
+            self.wires.absent.insert(node.id, self.now);
+        }
         let limit = Millis(self.detection().0 * REMOVED_AFTER);
         let is_silent = |node: &&Node| {
-            let heard = self.membership.last_heard(node.id).map(|heard| heard.max(self.wires.outside));
+            let excused = self.wires.absent.get(&node.id).copied().unwrap_or_default().max(self.wires.outside);
+            let heard = self.membership.last_heard(node.id).map(|heard| heard.max(excused));
             node.state == NodeState::Up && heard.is_some_and(|heard| self.now.since(heard) >= limit)
         };
         let silent: VecSet<NodeId> = self.state().nodes.values().filter(is_silent).map(|node| node.id).collect();

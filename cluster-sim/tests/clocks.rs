@@ -159,3 +159,44 @@ fn a_clock_that_is_set_while_the_cluster_runs_is_followed() {
     }
     assert_eq!(runs(&world), before, "nothing was restarted");
 }
+
+#[test]
+fn a_new_leader_whose_clock_is_ahead_waits_for_an_isolated_node_as_long_as_the_old_one() {
+    // Its clock is less than a minute after the last stamp, and more.
+    [20_000, 60_000].into_iter().for_each(check_isolation);
+}
+
+fn check_isolation(leader_dies_after_ms: u64) {
+    let mut world = World::form(1, Sabotage::default());
+    run(&mut world, 2_000);
+    for name in ["n2", "n3", "n4", "n5"] {
+        world.join(name).expect("joined");
+        run(&mut world, 1_000);
+    }
+    let (leader, owner, others) = (NodeId(1), NodeId(5), [2, 3, 4].map(NodeId));
+    for node in others {
+        world.kill(node);
+        world.machines.get_mut(&node).expect("there").skew = 30_000;
+        world.start(node);
+        until_settled(&mut world);
+    }
+    let resource = group(&mut world);
+    let state = world.newest_state().expect("a state");
+    let (group, detection) = (state.resources[&resource].group, state.config.detection());
+    let values = vec![("ResiliencyPeriod".to_owned(), Some(Value::dword(120)))];
+    world.ask(Command::SetProperties { object: Object::Group(group), values }).expect("accepted");
+    world.ask(Command::MoveGroup { group, to: Some(owner) }).expect("accepted");
+    until_settled(&mut world);
+    assert!(world.machines[&leader].engine.as_ref().is_some_and(Engine::is_leader));
+
+    let hosts = |world: &World| -> Vec<NodeId> {
+        world.machines.values().filter(|m| m.instances.get(&resource).is_some_and(|i| i.runs)).map(|m| m.id).collect()
+    };
+    let over = world.now + Millis(120_000 + 2 * detection.0);
+    others.into_iter().chain([leader]).for_each(|node| world.cut(node, owner, true));
+    run(&mut world, leader_dies_after_ms);
+    assert_eq!(hosts(&world), [owner]);
+    world.kill(leader);
+    world.run_until(over, |world| assert!(hosts(world).len() <= 1, "it runs on {:?}", hosts(world)));
+    assert!(matches!(hosts(&world)[..], [host] if others.contains(&host)), "the wait began anew: {:?}", hosts(&world));
+}

@@ -109,24 +109,24 @@ fn lanes_follow_the_story() {
         until settled\npause n1\nuntil settled\nfreeze n3\nuntil n3 is Down\nthaw n3\nuntil settled\n";
     expect![[r#"
         0 Quiet Not running -
-        3203 Apart No quorum -
-        3254 Busy Joining -
-        3256 Well Up -
-        5282 Partly Paused -
+        3228 Apart No quorum -
+        3279 Busy Joining -
+        3281 Well Up -
+        5332 Partly Paused -
     "#]]
     .assert_eq(&lane(script, "n1"));
     expect![[r#"
         0 Well Up -
-        7303 Frozen Frozen -
-        8258 Apart No quorum -
-        8304 Busy Joining -
-        8306 Well Up -
+        7378 Frozen Frozen -
+        8333 Apart No quorum -
+        8379 Busy Joining -
+        8381 Well Up -
     "#]]
     .assert_eq(&lane(script, "n3"));
     expect![[r#"
         0 Well Online n1
-        1180 Busy Pending n2
-        1186 Well Online n2
+        1203 Busy Pending n2
+        1209 Well Online n2
     "#]]
     .assert_eq(&lane(script, "Web"));
 }

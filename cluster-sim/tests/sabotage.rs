@@ -53,11 +53,11 @@ macro_rules! table {
 
 table! {
     // Rules of the engine.
-    no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 57, ["one_host"];
+    no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 70, ["one_host"];
     ignore_lease: engine(|e| e.ignore_lease = true), Nodes 49, ["one_host"];
     trust_stale_state: engine(|e| e.trust_stale_state = true), Parting 126, ["one_host", "owner_durable"];
     answer_before_commit: engine(|e| e.answer_before_commit = true), Dying 6, ["acknowledged_is_kept"];
-    unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 14, ["refusal_changes_nothing"];
+    unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 55, ["refusal_changes_nothing"];
     read_without_asking: engine(|e| e.read_without_asking = true), Reading 0, ["acknowledged_is_kept"];
     believe_everybody: engine(|e| e.believe_everybody = true), Backups 49,
         ["acknowledged_is_kept", "one_quorum", "same_state"];
@@ -78,10 +78,10 @@ table! {
     calls_that_go_astray: world(|w| w.calls_go_astray = true), Nodes 5, ["possible_owner"];
     replies_that_are_lost: world(|w| w.replies_lost = true), Nodes 1, ["one_reply"];
     replies_that_come_twice: world(|w| w.replies_twice = true), Nodes 0, ["one_reply"];
-    clocks_that_race: world(|w| w.clocks_race = true), Failing 14, ["threshold_kept"];
+    clocks_that_race: world(|w| w.clocks_race = true), Failing 536, ["threshold_kept"];
     a_service_that_nobody_wakes: world(|w| w.nobody_wakes = true), Nodes 0, ["heals"];
     // The rules of the witness (docs/witness.md). R2 alone shows nothing: R3 and R5 come after the flush and hold.
-    r1_shared_store: world(|w| w.witness_shares_store = true), Disk 233,
+    r1_shared_store: world(|w| w.witness_shares_store = true), Disk 12,
         ["acknowledged_is_kept", "same_state", "one_quorum", "heals"];
     r1_copy_before_the_raise: world(|w| w.witness_copies_first = true), Disk 0,
         ["acknowledged_is_kept", "same_state", "one_quorum"];

@@ -183,11 +183,18 @@ impl Replica {
         has_spoken && self.raw.raft.state == StateRole::Leader
     }
 
-    /// How many upcoming ticks change nothing, while a follower awaits its leader's next message.
+    /// How many upcoming ticks change nothing, until the leader's next heartbeat is sent or overdue.
     pub fn idle_ticks(&self) -> u64 {
         let raft = &self.raw.raft;
-        if raft.state != StateRole::Follower || raft.leader_id == 0 || self.is_installing() {
+        if !matches!(raft.state, StateRole::Follower | StateRole::Leader) || raft.leader_id == 0 || self.is_installing()
+        {
             return 0;
+        }
+        if raft.state == StateRole::Leader {
+            let until_beat = raft.heartbeat_timeout().saturating_sub(raft.heartbeat_elapsed());
+            let until_check = raft.election_timeout().saturating_sub(raft.election_elapsed);
+            let is_quiet = self.is_leader() && self.owed.is_none();
+            return if is_quiet { until_beat.min(until_check).saturating_sub(1) as u64 } else { 0 };
         }
         let until_election = raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
         let until_settled = self.owed.map(|(since, _)| since + u64::from(self.config.election_ticks));

@@ -70,7 +70,7 @@ impl ClusterState {
     }
 
     /// When something of it is over. The owner of a group has to be there to have heard.
-    pub(super) fn former_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
+    pub(crate) fn former_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
         let Former { detection, resilience } = &self.later.former;
         let heard = resilience.iter().filter(|(id, _)| self.has_heard(**id));
         detection.map(|(_, until)| until).into_iter().chain(heard.map(|(_, (_, until))| *until))
