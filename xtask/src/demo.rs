@@ -21,7 +21,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> Result<Vec<PathBuf>, Strin
     let products = crate::windows::target_directory(root).join("quick");
     let mut build = cargo();
     build.current_dir(root).args(["build", "--profile", "quick", "--bin", "cluster"]);
-    eprintln!("    Building the cluster service and its dashboard; the first time, this takes two or three minutes");
+    eprintln!("    Building the cluster service and its dashboard; the first time, this takes about three minutes");
     let status = build.env(simulator::LATER, simulator::file(root)).status();
     if !status.map_err(|error| format!("cargo: {error}"))?.success() {
         return Err("cargo build failed; see above".to_owned());
@@ -58,7 +58,7 @@ pub(crate) fn build_simulator(root: &Path, demo: &str) -> Result<Vec<PathBuf>, S
         std::thread::sleep(POLL);
         waited += POLL;
         if waited == WORTH_TELLING {
-            eprintln!("Building the dashboard's simulator in the background; \"what if\" appears in a minute or two.");
+            eprintln!("Building the dashboard's simulator in the background; \"what if\" appears in about two minutes.");
         }
     };
     if !status.success() {
