@@ -6,8 +6,8 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
+use bzip2::Compression;
+use bzip2::write::BzEncoder;
 
 /// What a project for a resource type is built and tested with.
 const CRATES: [&str; 9] = [
@@ -44,8 +44,8 @@ fn main() {
         (path, std::fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display())))
     });
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
-    let packed = File::create(out.join("sources.gz")).expect("the folder is cargo's own for this");
-    let mut packed = GzEncoder::new(packed, Compression::best());
+    let packed = File::create(out.join("sources.bz2")).expect("the folder is cargo's own for this");
+    let mut packed = BzEncoder::new(packed, Compression::best());
     for (path, text) in sources {
         let text = text.split("\n#[cfg(test)]\nmod tests {\n").next().unwrap_or_default();
         write!(packed, "{path}\n{text}\0").expect("there is room");

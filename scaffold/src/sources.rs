@@ -1,11 +1,11 @@
 //! The folder `wolfden` of a project: a workspace with the crates that it is built and tested with.
 
-use flate2::read::GzDecoder;
+use bzip2::read::BzDecoder;
 
 use crate::File;
 
 /// For each file a line with its path, its text and a NUL; collected by `build.rs`.
-const SOURCES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/sources.gz"));
+const SOURCES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/sources.bz2"));
 /// The manifest of the workspace that they come from.
 const WORKSPACE: &str = include_str!(concat!(env!("OUT_DIR"), "/workspace.toml"));
 
@@ -15,7 +15,7 @@ const LEFT_OUT: [&str; 4] = ["[dev-dependencies]", "[[test]]", "[[example]]", "[
 /// The files of the folder `wolfden`.
 #[must_use]
 pub fn sources() -> Vec<File> {
-    let all = std::io::read_to_string(GzDecoder::new(SOURCES)).expect("`build.rs` has written it");
+    let all = std::io::read_to_string(BzDecoder::new(SOURCES)).expect("`build.rs` has written it");
     let sources: Vec<(&str, &str)> = all.split('\0').filter_map(|file| file.split_once('\n')).collect();
     let mut members: Vec<&str> = sources.iter().filter_map(|(path, _)| path.strip_suffix("/Cargo.toml")).collect();
     members.sort_unstable();

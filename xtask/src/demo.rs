@@ -58,7 +58,9 @@ pub(crate) fn build_simulator(root: &Path, demo: &str) -> Result<Vec<PathBuf>, S
         std::thread::sleep(POLL);
         waited += POLL;
         if waited == WORTH_TELLING {
-            eprintln!("Building the dashboard's simulator in the background; \"what if\" appears in about two minutes.");
+            eprintln!(
+                "Building the dashboard's simulator in the background; \"what if\" appears in about two minutes."
+            );
         }
     };
     if !status.success() {

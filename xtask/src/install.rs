@@ -17,8 +17,9 @@ const TYPES: [&str; 2] = ["libhello_resource.so", "libstand_in.so"];
 const PACKAGES: [&str; 4] = ["cluster-svc", "clusapi", "resutils", "wolfden-testing"];
 /// The Windows parts, when `cargo xtask windows` has built them.
 const WINDOWS: &str = "windows";
-/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has under 16 million.
-const PROGRAM_BYTES: u64 = 18_000_000;
+/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has under 15 million
+/// on x86-64 with all savings of [`profile`].
+const PROGRAM_BYTES: u64 = 17_000_000;
 /// What is told of the package.
 const SUMMARY: &str = "Emulator of the Windows failover cluster service";
 

@@ -46,9 +46,13 @@ const REFUSAL_LIMIT: Duration = Duration::from_secs(5);
 
 /// The MAC of a text, keyed with the token, as hexadecimal digits. It does not reveal the token.
 pub fn seal(token: &str, text: &str) -> String {
+    hexadecimal(&mac(token, text))
+}
+
+fn mac(token: &str, text: &str) -> [u8; 32] {
     let mut mac = Hmac::<Sha256>::new_from_slice(token.as_bytes()).expect("a key of any length will do");
     mac.update(text.as_bytes());
-    hexadecimal(&mac.finalize().into_bytes())
+    mac.finalize().into_bytes().into()
 }
 
 fn hexadecimal(bytes: &[u8]) -> String {
@@ -57,7 +61,7 @@ fn hexadecimal(bytes: &[u8]) -> String {
 
 /// Compares two secrets by their MACs, so timing reveals nothing about them.
 pub fn is_same(a: &str, b: &str) -> bool {
-    seal(a, "") == seal(b, "")
+    mac(a, "") == mac(b, "")
 }
 
 /// The proof that the server at `port` knows the token, for the nonce `word`.
