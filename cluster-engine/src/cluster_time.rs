@@ -15,12 +15,10 @@
 //! 4. Cluster time jumps forward if it was behind, and the deadlines it passes become due. It never does so, not even by
 //!    a second, while the cluster waits out a period that another node times itself: the groups of an isolated node
 //!    must not start elsewhere early. A new leader then adds to the last stamp what has elapsed since it applied it.
-//! 5. That takes the very last stamp, so such a leader first applies its whole log. So does one that leads through a
-//!    witness that is ahead of it: it may not know of the wait yet.
+//! 5. A new leader stamps nothing until it has applied the entries that it inherited: one of them may begin such a wait.
 
 use crate::Time;
 use crate::engine::Engine;
-use crate::replica::Replica;
 use crate::state::limits::CLOCKS_DIFFER;
 
 impl Engine {
@@ -33,8 +31,9 @@ impl Engine {
 
     /// This node leads from now on.
     pub(crate) fn begin_cluster_time(&mut self) {
-        let must_wait = |leading: &&Replica| !self.may_jump() || leading.committed() > self.state().applied;
-        self.stamps_after = self.leading().filter(must_wait).map(Replica::last_index);
+        // The last entry is the empty one of this leadership, which has no stamp.
+        let inherited = self.leading().map(|leading| leading.last_index().saturating_sub(1));
+        self.stamps_after = inherited.filter(|index| *index > self.state().applied);
         self.continue_cluster_time();
     }
 

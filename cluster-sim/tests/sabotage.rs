@@ -78,7 +78,7 @@ table! {
     calls_that_go_astray: world(|w| w.calls_go_astray = true), Nodes 5, ["possible_owner"];
     replies_that_are_lost: world(|w| w.replies_lost = true), Nodes 1, ["one_reply"];
     replies_that_come_twice: world(|w| w.replies_twice = true), Nodes 0, ["one_reply"];
-    clocks_that_race: world(|w| w.clocks_race = true), Failing 536, ["threshold_kept"];
+    clocks_that_race: world(|w| w.clocks_race = true), Failing 616, ["threshold_kept"];
     a_service_that_nobody_wakes: world(|w| w.nobody_wakes = true), Nodes 0, ["heals"];
     // The rules of the witness (docs/witness.md). R2 alone shows nothing: R3 and R5 come after the flush and hold.
     r1_shared_store: world(|w| w.witness_shares_store = true), Disk 12,
