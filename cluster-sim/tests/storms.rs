@@ -79,6 +79,7 @@ fn seeds_that_failed_once_pass() {
         (Kind::Forcing, 57, "a node that joined anew was given two ids, and the cluster waited for the other one"),
         (Kind::Reading, 29, "a node that may only join was alone"),
         (Kind::Dying, 84, "a new leader's clock was a second ahead, which shortened the wait for an isolated node"),
+        (Kind::Parting, 627, "a group that was drained from an isolated node kept moving when the node was back"),
         (Kind::Dying, 17, "a resource came online whose provider had ended with its monitor a moment ago"),
         (
             Kind::Parting,

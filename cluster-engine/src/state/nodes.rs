@@ -327,6 +327,8 @@ impl ClusterState {
     pub(super) fn lose_groups_of(&mut self, node: NodeId, running: &[Guid], effects: &mut Effects) {
         let goes_on = |group: &super::Group| running.iter().any(|id| group.resources.contains(id));
         let (some, none): (Vec<_>, Vec<_>) = self.groups.values().filter(|g| g.owner == node).partition(|g| goes_on(g));
+        // What was ordered for them while the node was away can begin now.
+        some.iter().for_each(|group| effects.touch(group.id));
         let ended = some.iter().flat_map(|g| &g.resources).copied().filter(|id| !running.contains(id));
         let (ended, groups): (Vec<Guid>, Vec<Guid>) = (ended.collect(), none.iter().map(|g| g.id).collect());
         ended.into_iter().for_each(|id| self.lost(id, effects));

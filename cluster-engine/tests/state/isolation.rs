@@ -60,3 +60,19 @@ fn what_has_ended_meanwhile_is_not_believed_to_run() {
     assert!(after[1] > before[1]);
     assert_eq!(groups.map(|group| cluster.shown(group)), ["Online on n2"; 2].map(str::to_owned));
 }
+
+#[test]
+fn a_drain_that_began_during_the_isolation_goes_on_when_the_node_is_back() {
+    let mut cluster = Cluster::new(1, &["n1", "n2"]);
+    let group = cluster.online(0x10, "Web");
+    cluster.must(Command::MoveGroup { group, to: Some(NodeId(2)) });
+    cluster.work();
+    cluster.set(&Object::Group(group), &[("ResiliencyPeriod", 60)]);
+    cluster.lose(2);
+    cluster.must(Command::PauseNode { node: NodeId(2), drain: true, target: None });
+    cluster.work();
+    assert!(cluster.state.groups[&group].moving.is_some());
+    cluster.must(Command::NodeReturned { node: NodeId(2), incarnation: 7, running: vec![Guid(0x11)] });
+    cluster.work();
+    assert_eq!(cluster.shown(group), "Online on n1");
+}
