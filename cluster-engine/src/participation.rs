@@ -79,6 +79,8 @@ impl Engine {
             self.lose_lease();
         } else if !self.participation.has_lease && holds {
             self.participation.has_lease = true;
+            // A leader can lose its majority later in this very step, after it has started resources.
+            self.keep_earned_lease();
             let text = "This node is in contact with a majority of the cluster.";
             let mut notice = self.notice(Level::Information, Component::Quorum, text);
             notice.change = Some(Change::Quorum(true));

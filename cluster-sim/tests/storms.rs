@@ -80,6 +80,7 @@ fn seeds_that_failed_once_pass() {
         (Kind::Reading, 29, "a node that may only join was alone"),
         (Kind::Dying, 84, "a new leader's clock was a second ahead, which shortened the wait for an isolated node"),
         (Kind::Parting, 627, "a group that was drained from an isolated node kept moving when the node was back"),
+        (Kind::Reading, 1285, "a leader forgot its first lease in the step in which it had earned and used it"),
         (Kind::Dying, 17, "a resource came online whose provider had ended with its monitor a moment ago"),
         (
             Kind::Parting,
