@@ -11,7 +11,7 @@ use std::time::Duration;
 use clusreg::{VecMap, VecSet};
 use cluster_engine::{Change, Component, Level, Notice, Processes, Subject};
 use serde::Serialize;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::folder::Folder;
 use super::member::Member;
@@ -40,6 +40,7 @@ pub(super) struct Bench {
     pub(super) service: Vec<OsString>,
     state: Mutex<BenchState>,
     changed: watch::Sender<u64>,
+    used: Notify,
     /// True: the services are to end, all together.
     pub(super) ends: watch::Sender<bool>,
     clock: Clock,
@@ -136,6 +137,7 @@ impl Bench {
             service,
             state: Mutex::new(state),
             changed: watch::channel(0).0,
+            used: Notify::new(),
             ends: watch::channel(false).0,
             clock: Clock::start(),
         })
@@ -153,12 +155,21 @@ impl Bench {
 
     /// A number that grows with every change of the lab.
     pub(super) fn changed(&self) -> watch::Receiver<u64> {
+        self.used.notify_one();
         self.changed.subscribe()
     }
 
     /// Says that something has changed that clients can see.
     pub(super) fn bump(&self) {
+        self.used.notify_one();
         self.changed.send_modify(|count| *count += 1);
+    }
+
+    /// Returns once the lab has changed or had a client since the last call, and at once while a client follows it.
+    pub(super) async fn until_used(&self) {
+        if self.changed.receiver_count() == 0 {
+            self.used.notified().await;
+        }
     }
 
     /// Tells what the lab has done.

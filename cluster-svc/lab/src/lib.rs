@@ -31,6 +31,7 @@ mod copied;
 mod discovery;
 mod folder;
 mod front;
+mod frozen;
 mod libraries;
 mod member;
 mod options;

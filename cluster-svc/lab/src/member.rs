@@ -19,6 +19,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 
 use super::bench::{Bench, BenchState};
 use super::folder::has_node;
@@ -46,8 +47,8 @@ pub(super) struct Member {
     pub(super) restarts: u32,
     /// It was killed or stopped on purpose and stays down.
     pub(super) is_down_on_purpose: bool,
-    /// It was frozen for so long that the cluster gave it up; its sockets were taken from it.
-    pub(super) is_given_up: bool,
+    /// Watches over its latest freeze.
+    pub(super) frozen: Option<JoinHandle<()>>,
     /// The node knows which of its links are cut.
     pub(super) is_told_of_links: bool,
     /// Where the others listen, as the node was told.
@@ -108,7 +109,7 @@ impl Member {
             ready: None,
             restarts: 0,
             is_down_on_purpose: false,
-            is_given_up: false,
+            frozen: None,
             is_told_of_links: true,
             told_addresses: VecMap::new(),
             trouble: None,
@@ -305,7 +306,6 @@ fn spawn(bench: &Bench, name: &str) -> Result<Child, String> {
         .map_err(|error| format!("{}: {error}", program.to_string_lossy()))?;
     member.process = Process::Starting(child.id().unwrap_or(0));
     member.is_down_on_purpose = false;
-    member.is_given_up = false;
     member.is_told_of_links = true;
     member.told_addresses.clear();
     member.switches = StartSwitches::default();

@@ -6,12 +6,13 @@ use std::time::Duration;
 use cluster_engine::{Level, Processes, Refusal, code};
 use futures_util::future::join_all;
 use rustix::process::Signal;
+use tokio::task::JoinHandle;
 
 use super::bench::Bench;
 use super::member::{self, Member, Process, group_of};
-use super::say;
 use super::storage::StartSwitches;
-use cluster_node::process_files::{self, NodeProcess};
+use super::{frozen, rounds, say};
+use cluster_node::process_files;
 
 /// How often it is looked whether processes are gone.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
@@ -33,6 +34,9 @@ impl Bench {
     /// `POST /lab/nodes/{n}/start`
     pub(super) async fn start_node_with(self: &Arc<Bench>, name: &str, switches: StartSwitches) -> Result<(), Refusal> {
         // A service without quorum would have ended on Windows, and there force quorum starts it.
+        if switches.force_quorum {
+            rounds::look(self).await;
+        }
         let gives_way = |member: &Member| switches.force_quorum && member.health.answers && !member.health.is_quorate;
         self.expect(name, "stopped", |member| member.process == Process::Stopped || gives_way(member))?;
         if switches.rebuild && !self.has_other(name) {
@@ -82,7 +86,7 @@ impl Bench {
     }
 
     /// `POST /lab/nodes/{n}/pause`
-    pub(super) async fn pause_node(&self, name: &str) -> Result<(), Refusal> {
+    pub(super) async fn pause_node(self: &Arc<Bench>, name: &str) -> Result<(), Refusal> {
         self.expect(name, "running", |member| matches!(member.process, Process::Running(_)))?;
         for round in 0..2 {
             if let Some(member) = self.state().members.get_mut(name)
@@ -102,6 +106,10 @@ impl Bench {
             name,
             Processes::Frozen,
         );
+        let watcher = tokio::spawn(frozen::watch(Arc::clone(self), name.to_owned()));
+        if let Some(member) = self.state().members.get_mut(name) {
+            member.frozen.replace(watcher).inspect(JoinHandle::abort);
+        }
         Ok(())
     }
 
@@ -113,7 +121,6 @@ impl Bench {
         {
             member.signal(Signal::CONT);
             member.process = Process::Running(id);
-            member.is_given_up = false;
             // What it did not hear while it was frozen is told again.
             member.is_told_of_links = false;
             member.told_addresses.clear();
@@ -121,26 +128,6 @@ impl Bench {
         self.tell_processes(Level::Information, format!("{name} was thawed"), name, Processes::Running);
         self.tell_links().await;
         Ok(())
-    }
-
-    /// A frozen node was given up by the cluster. On a real network its addresses would go with it; here all nodes share
-    /// one system, and what it holds would stand in the way of the new owner.
-    pub(super) fn take_sockets(&self, name: &str) {
-        if let Some(member) = self.state().members.get_mut(name) {
-            member.is_given_up = true;
-            for process in process_files::living(&member.run_dir()) {
-                match process {
-                    NodeProcess::Service(_) => {}
-                    NodeProcess::Monitor(_) | NodeProcess::Application(_) | NodeProcess::Other(_) => {
-                        process.signal(Signal::KILL);
-                    }
-                }
-            }
-        }
-        let text = format!(
-            "the cluster declared the frozen {name} down; its addresses and files are taken from it, as a dead machine's would be"
-        );
-        self.tell(text, Some(name));
     }
 
     /// Kills what is left of a node until nothing is.

@@ -1,5 +1,5 @@
-//! The lab polls its nodes periodically, so that the front end knows where to forward requests, and so that a frozen
-//! node that the cluster has given up on loses its sockets.
+//! The lab polls its nodes, so that the front end knows where to forward requests. While nobody uses the lab, it hardly
+//! does.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,9 +12,12 @@ use cluster_node::lab_door::{ADDRESSES_PATH, Addresses, CUT_PATH, Cut};
 
 /// How often the nodes are asked.
 const ROUND_INTERVAL: Duration = Duration::from_millis(500);
-/// How often while one is frozen, which must lose its sockets before its groups start elsewhere, or while one starts, which
-/// the others have to find.
+/// How often while one starts, which the others have to find.
 const FAST_INTERVAL: Duration = Duration::from_millis(100);
+/// After so many rounds without a client or a change the lab is idle.
+const QUIET_ROUNDS: u32 = 6;
+/// How much longer an idle lab waits between rounds. A client or a change ends the wait.
+const IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// How long a node may take to take in which links are cut.
 const TELL_LIMIT: Duration = Duration::from_secs(2);
 
@@ -29,29 +32,28 @@ pub(super) struct Health {
 
 /// Goes round until the lab ends.
 pub(super) async fn run(bench: Arc<Bench>) {
+    let mut quiet = 0;
     loop {
         look(&bench).await;
-        give_up_frozen(&bench).await;
         bench.tell_addresses().await;
         bench.tell_links().await;
-        let (is_ending, is_restless) = {
+        let (is_ending, is_starting) = {
             let state = bench.state();
-            let is_restless = |member: &Member| match member.process {
-                Process::Starting(_) => true,
-                Process::Paused(_) => !member.is_given_up,
-                Process::Running(_) | Process::Stopped => false,
-            };
-            (state.is_ending, state.members.values().any(is_restless))
+            let is_starting = |member: &Member| matches!(member.process, Process::Starting(_));
+            (state.is_ending, state.members.values().any(is_starting))
         };
         if is_ending {
             return;
         }
-        tokio::time::sleep(if is_restless { FAST_INTERVAL } else { ROUND_INTERVAL }).await;
+        tokio::time::sleep(if is_starting { FAST_INTERVAL } else { ROUND_INTERVAL }).await;
+        let pause = if quiet < QUIET_ROUNDS { Duration::ZERO } else { IDLE_PAUSE };
+        let is_used = is_starting || tokio::time::timeout(pause, bench.until_used()).await.is_ok();
+        quiet = if is_used { 0 } else { quiet.saturating_add(1) };
     }
 }
 
 /// Asks every node that runs.
-async fn look(bench: &Arc<Bench>) {
+pub(super) async fn look(bench: &Arc<Bench>) {
     let asked: Vec<(String, String)> = {
         let state = bench.state();
         state.members.iter().filter_map(|(name, member)| Some((name.clone(), member.api()?.to_owned()))).collect()
@@ -82,40 +84,18 @@ async fn look(bench: &Arc<Bench>) {
     }
 }
 
-/// Takes the sockets of frozen nodes that the cluster says are down.
-async fn give_up_frozen(bench: &Arc<Bench>) {
-    let frozen: Vec<String> = {
-        let state = bench.state();
-        let is_frozen = |p: Process| matches!(p, Process::Paused(_));
-        let members = state.members.iter().filter(|(_, member)| is_frozen(member.process) && !member.is_given_up);
-        members.map(|(name, _)| name.clone()).collect()
-    };
-    if frozen.is_empty() {
-        return;
-    }
-    let Some(api) = best(bench) else { return };
-    let Some(nodes) = bench.ask(&api, "/api/v1/nodes").await else { return };
-    for name in frozen {
-        let is_down =
-            nodes.as_array().into_iter().flatten().any(|node| node["Name"] == name && node["State"] == "Down");
-        if is_down {
-            bench.take_sockets(&name);
-        }
-    }
-}
-
-/// The API of a node that answers and has quorum.
-fn best(bench: &Bench) -> Option<String> {
+/// The APIs of the nodes that answer and have quorum.
+pub(super) fn quorate(bench: &Bench) -> Vec<String> {
     let state = bench.state();
     let quorate = state.members.values().filter(|member| member.health.is_quorate);
-    quorate.filter_map(|member| member.api().map(str::to_owned)).next()
+    quorate.filter_map(|member| member.api().map(str::to_owned)).collect()
 }
 
 /// Waits until every node that runs is a member, as the cluster itself says.
 pub(super) async fn until_up(bench: &Arc<Bench>) {
     loop {
-        if let Some(api) = best(bench)
-            && let Some(nodes) = bench.ask(&api, "/api/v1/nodes").await
+        if let Some(api) = quorate(bench).first()
+            && let Some(nodes) = bench.ask(api, "/api/v1/nodes").await
         {
             // One that could not start is told of by itself.
             let names: Vec<String> = {

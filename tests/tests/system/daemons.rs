@@ -57,11 +57,13 @@ impl Trial {
         Process::find(number).expect("it runs")
     }
 
-    /// The group is online on the other node, and its daemon there is the only one.
+    /// The group is online on the other node, and its daemon there is the only one that can run.
     fn only_elsewhere(&self, former: &Process, node: &str) -> String {
         let moved = |group: &serde_json::Value| group["State"] == "Online" && group["OwnerNode"] != node;
         self.lab.until("/groups/G", moved);
-        assert!(!former.is_alive(), "the daemon of {node} runs, and the group is online elsewhere");
+        assert!(!can_run(former), "the daemon of {node} runs, and the group is online elsewhere");
+        // To end, a frozen process needs the processor, and so does the lab that kills it.
+        until("the former daemon ends", || !former.is_alive());
         groups::owner(&self.lab, "G")
     }
 }
