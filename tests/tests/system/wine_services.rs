@@ -231,6 +231,12 @@ fn service_functions_of_resutils_drive_services() {
     groups::depend(&lab, "Name", "[Address]");
     groups::resource(&lab, "G", "R", "Generic Script", json!({ "ScriptFilepath": "/bin/true" }));
     groups::depend(&lab, "R", "[Name]");
+    // As on a node whose DLLs call these functions, Wine stays up. Otherwise the second program meets the shutdown after the first.
+    register(&lab, "Hello", Path::new("hello_resource.dll"));
+    groups::group(&lab, "Dll");
+    groups::resource(&lab, "Dll", "Hello", "Hello", json!({ "Path": r"C:\windows\Cluster\hello.txt" }));
+    lab.change("POST", "/groups/Dll/online", json!({}));
+    lab.until_within(FIRST_LIMIT, "/groups/Dll", |group| group["State"] == "Online");
     let file = windows_path(&ground.path().join("n1.txt"));
     assert!(run(&ground, "n1", &program, &["install", "Clerk", &file]).contains("installed 0"));
     assert_eq!(run(&ground, "n1", &caller, &["Clerk", "R"]), ANSWERS);

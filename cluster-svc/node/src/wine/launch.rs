@@ -65,7 +65,8 @@ fn run(words: &[OsString]) -> String {
     let [run_dir, program, arguments @ ..] = words else {
         return format!("{WORD} run needs the run directory of a node and a program");
     };
-    let prefix = Path::new(run_dir).with_file_name(prefix::FOLDER);
+    // Wine takes no relative prefix.
+    let prefix = std::path::absolute(run_dir).unwrap_or_else(|_| run_dir.into()).with_file_name(prefix::FOLDER);
     let found = own_executable().map_err(|error| error.to_string()).and_then(|own| installation::find(&own));
     let made = found.and_then(|found| prefix::ensure(&prefix, &found).map(|()| found));
     let installation = match made {
