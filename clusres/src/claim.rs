@@ -59,6 +59,8 @@ impl Claim {
                 std::thread::sleep(CLAIM_PAUSE);
             }
             if let Some(lock) = LockedFile::take(&path.lock())? {
+                // A dead claimer's record. To rename over it would make ext4 write the new one to the disk at once.
+                let _ = fs::remove_file(path.record());
                 let claim = Claim { path, lock };
                 claim.write(record)?;
                 return Ok(Ok(claim));

@@ -12,8 +12,8 @@ use std::time::Instant;
 
 use crate::dll;
 
-/// The thread of the scheduler reads the clock every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS). When nobody has read
-/// it for this long, the process did not run.
+/// While the monitor has work, its scheduler reads the clock every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS). When nobody
+/// has read it for this long, the process did not run.
 const STOPPED_MS: u64 = 1_000;
 
 /// Milliseconds since the first call in this process, without those under a debugger.

@@ -92,6 +92,8 @@ struct Inner {
     beside: u32,
     /// Closed, or never opened: the worker ends.
     is_gone: bool,
+    /// The worker has taken a job and not finished it.
+    is_working: bool,
 }
 
 /// What exists between Open and Close.
@@ -116,6 +118,7 @@ impl Instance {
             device: Device::default(),
             beside: 0,
             is_gone: false,
+            is_working: false,
         };
         Arc::new_cyclic(|me| Self {
             id,
@@ -221,8 +224,16 @@ impl Instance {
 
     /// Something outside has changed (the lease): jobs that waited for it may go on.
     pub(crate) fn look_again(&self) {
-        let _inner = lock(&self.inner);
-        self.changed.notify_all();
+        if !lock(&self.inner).queue.is_empty() {
+            self.changed.notify_all();
+        }
+    }
+
+    /// It runs, holds a quorum device, or has a call to make or finish.
+    pub(crate) fn is_busy(&self) -> bool {
+        let inner = lock(&self.inner);
+        let runs = inner.state.is_active() || inner.state.phase() == Phase::Terminating;
+        runs || inner.device != Device::Free || inner.is_working || !inner.queue.is_empty()
     }
 
     /// The scheduler woke this instance.
@@ -279,6 +290,7 @@ impl Instance {
     pub(crate) fn work(&self) {
         loop {
             let mut inner = lock(&self.inner);
+            inner.is_working = false;
             let job = loop {
                 if inner.is_gone {
                     return self.answer_rest(inner);
@@ -288,6 +300,7 @@ impl Instance {
                 }
                 inner = self.changed.wait(inner).unwrap_or_else(PoisonError::into_inner);
             };
+            inner.is_working = true;
             drop(inner);
             self.run(job);
         }
@@ -359,7 +372,9 @@ impl Instance {
         let poll = inner.polls.as_ref().and_then(PollClock::next_deadline);
         let next = [inner.state.next_deadline(), poll].into_iter().flatten().min();
         self.monitor.scheduler.set(Wake::Resource(self.id), next);
-        self.changed.notify_all();
+        if !inner.queue.is_empty() || inner.is_gone {
+            self.changed.notify_all();
+        }
         self.monitor.instance_changed();
     }
 

@@ -3,7 +3,7 @@
 //! A node that has lost quorum, or whose Cluster service hangs, must not keep running resources that another node is
 //! about to start. So the monitor requests a renewal every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the
 //! service responds with a duration. The lease runs from the time of the *request*, so a delayed response cannot extend
-//! it. Times are milliseconds on the monitor's clock, which this module never reads.
+//! it. A monitor with nothing to do gives its lease up and asks for none. Times are milliseconds on the monitor's clock, which this module never reads.
 #![forbid(unsafe_code)]
 
 /// A service that has never granted a lease counts as frozen or gone after this time without an answer, in milliseconds.
@@ -27,6 +27,8 @@ pub(crate) enum Leave {
 /// The lease of one monitor.
 #[derive(Debug, Default)]
 pub(crate) struct Lease {
+    /// Since when the monitor asks for it; `None` while it does not.
+    asked_since: Option<u64>,
     /// The end of the longest grant; `None` before the first.
     until: Option<u64>,
     /// The stamp of the newest answer that was taken into account.
@@ -38,12 +40,25 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
+    /// The monitor begins to ask. False when it did already.
+    pub(crate) fn begin(&mut self, now: u64) -> bool {
+        let begins = self.asked_since.is_none();
+        self.asked_since.get_or_insert(now);
+        begins
+    }
+
+    /// Nothing runs, and the monitor asks no more. Nothing may start before it has asked again and been answered.
+    pub(crate) fn give_up(&mut self) {
+        *self = Lease { length_ms: self.length_ms, ..Lease::default() };
+    }
+
     /// An answer of the service came. `now` is the time of its arrival, `stamp` the time of the question.
     ///
     /// Answers to older questions than one already answered are ignored: a grant may be overtaken by its withdrawal. A
-    /// stamp of the future was never sent by this monitor and is ignored too; then the result is `false`.
+    /// stamp of the future was never sent by this monitor and is ignored too, and so is one of a lease that was given up; then
+    /// the result is `false`.
     pub(crate) fn granted(&mut self, now: u64, stamp: u64, remaining_ms: u64) -> bool {
-        if stamp > now || self.newest_stamp.is_some_and(|newest| stamp < newest) {
+        if stamp > now || self.newest_stamp.or(self.asked_since).is_none_or(|newest| stamp < newest) {
             return false;
         }
         self.newest_stamp = Some(stamp);
@@ -86,10 +101,10 @@ impl Lease {
     }
 
     /// From when on the Cluster service counts as frozen or gone if it answers nothing until then: for as long as the last
-    /// lease was at its best, since the newest question that it has answered. `started` is when the monitor began to ask.
-    pub(crate) fn silent_from(&self, started: u64) -> u64 {
+    /// lease was at its best, since the newest question that it has answered. `None` while it is not asked.
+    pub(crate) fn silent_from(&self) -> Option<u64> {
         let patience_ms = self.length_ms.map_or(SILENCE_WITHOUT_LEASE_MS, |length| length.max(LEAST_SILENCE_MS));
-        self.newest_stamp.unwrap_or(started).saturating_add(patience_ms)
+        Some(self.newest_stamp.or(self.asked_since)?.saturating_add(patience_ms))
     }
 
     /// When [`Lease::expired`] has to be asked again, if nothing is heard until then.
@@ -102,9 +117,15 @@ impl Lease {
 mod tests {
     use super::*;
 
+    fn asked_since(now: u64) -> Lease {
+        let mut lease = Lease::default();
+        assert!(lease.begin(now));
+        lease
+    }
+
     /// Plays grants `(now, stamp, remaining_ms)` and compares the leave at `at`.
     fn check(grants: &[(u64, u64, u64)], at: u64, expected: Leave) {
-        let mut lease = Lease::default();
+        let mut lease = asked_since(0);
         for &(now, stamp, remaining_ms) in grants {
             lease.granted(now, stamp, remaining_ms);
         }
@@ -137,7 +158,7 @@ mod tests {
 
     #[test]
     fn the_end_is_told_once_until_a_new_grant() {
-        let mut lease = Lease::default();
+        let mut lease = asked_since(0);
         assert!(!lease.expired(1_000), "nothing was granted, nothing ends");
         lease.granted(0, 0, 100);
         assert_eq!(lease.next_deadline(), Some(100));
@@ -153,11 +174,11 @@ mod tests {
     #[test]
     fn a_silent_service_is_noticed_after_the_length_of_a_lease() {
         let check = |grants: &[(u64, u64, u64)], expected: u64| {
-            let mut lease = Lease::default();
+            let mut lease = asked_since(7);
             for &(now, stamp, remaining_ms) in grants {
                 lease.granted(now, stamp, remaining_ms);
             }
-            assert_eq!(lease.silent_from(7), expected, "{grants:?}");
+            assert_eq!(lease.silent_from(), Some(expected), "{grants:?}");
         };
         check(&[], 7 + SILENCE_WITHOUT_LEASE_MS);
         check(&[(10, 10, 0)], 10 + SILENCE_WITHOUT_LEASE_MS);
@@ -173,8 +194,21 @@ mod tests {
     }
 
     #[test]
+    fn a_lease_that_was_given_up_neither_holds_nor_ends() {
+        let mut lease = asked_since(0);
+        lease.granted(0, 0, 5_000);
+        lease.give_up();
+        assert!(!lease.granted(110, 100, 5_000), "an answer that was under way");
+        assert_eq!((lease.leave(120), lease.next_deadline(), lease.silent_from()), (Leave::NotYet, None, None));
+        assert!(lease.begin(200) && !lease.begin(300));
+        assert!(!lease.granted(310, 100, 5_000), "it is still an answer of before");
+        assert_eq!(lease.silent_from(), Some(5_200));
+        assert!(lease.granted(320, 200, 5_000) && lease.is_valid(320));
+    }
+
+    #[test]
     fn a_grant_that_is_over_on_arrival_is_not_a_new_end() {
-        let mut lease = Lease::default();
+        let mut lease = asked_since(0);
         lease.granted(0, 0, 100);
         assert!(lease.expired(100));
         lease.granted(500, 300, 100);

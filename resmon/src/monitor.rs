@@ -4,6 +4,8 @@
 //! calls on behalf of a type get a thread for as long as they take. All have small stacks ([`STACK_BYTES`]).
 #![forbid(unsafe_code)]
 
+mod renewal;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Shutdown, TcpStream};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,6 +19,7 @@ use resapi_sys_mock::codes::win32::{
     ERROR_RESOURCE_NOT_AVAILABLE,
 };
 
+use self::renewal::Demand;
 use crate::call_guard;
 use crate::call_record::CallRecord;
 use crate::clock::{lock, now_ms};
@@ -30,8 +33,8 @@ use crate::lease::Lease;
 use crate::local_registry::LocalRegistry;
 use crate::outbox::Outbox;
 use crate::protocol::{
-    Cause, EntryPoint, Finding, FromMonitor, Guid, LEASE_PING_MS, Level, OpenSpec, Refusal, RegistryAnswer,
-    RegistryCall, RequestId, Status, ToMonitor, TypeSpec,
+    Cause, EntryPoint, Finding, FromMonitor, Guid, Level, OpenSpec, Refusal, RegistryAnswer, RegistryCall, RequestId,
+    Status, ToMonitor, TypeSpec,
 };
 use crate::registry_link::RegistryLink;
 use crate::scheduler::{Scheduler, Wake};
@@ -63,8 +66,7 @@ pub(crate) struct Monitor {
     /// The registry of this node, once the service has said where it is.
     pub(crate) local: OnceLock<LocalRegistry>,
     lease: Mutex<Lease>,
-    /// When the monitor began to ask for a lease.
-    started_ms: u64,
+    demand: Mutex<Demand>,
     calls: Mutex<CallTable>,
     instances: Mutex<BTreeMap<Guid, Arc<Instance>>>,
     type_calls: Mutex<TypeCalls>,
@@ -123,7 +125,7 @@ impl Monitor {
             record: CallRecord::default(),
             local: OnceLock::new(),
             lease: Mutex::default(),
-            started_ms: now_ms(),
+            demand: Mutex::default(),
             calls: Mutex::default(),
             instances: Mutex::default(),
             type_calls: Mutex::default(),
@@ -137,6 +139,7 @@ impl Monitor {
 
     /// Does what the service says. Returns at once, whatever it is.
     pub(crate) fn hear(self: &Arc<Self>, message: ToMonitor) -> Next {
+        let _demand = (!matches!(message, ToMonitor::Lease { .. })).then(|| self.demand_lease());
         match message {
             ToMonitor::Welcome { .. } => self.outbox.note(Level::Warning, None, "a second Welcome came and is ignored"),
             ToMonitor::Call { resource, generation, entry } => self.call(resource, generation, entry),
@@ -354,16 +357,10 @@ impl Monitor {
 
     /// The scheduler thread.
     pub(crate) fn schedule(&self) {
-        self.scheduler.set(Wake::LeasePing, Some(now_ms()));
-        self.scheduler.set(Wake::Silence, Some(self.silent_from()));
         loop {
             for wake in self.scheduler.wait() {
                 match wake {
-                    Wake::LeasePing => {
-                        let stamp = now_ms();
-                        self.outbox.push(FromMonitor::LeasePing { stamp });
-                        self.scheduler.set(Wake::LeasePing, Some(stamp + LEASE_PING_MS));
-                    }
+                    Wake::LeasePing => self.renew_lease(),
                     Wake::LeaseEnd => self.look_at_lease(),
                     Wake::Silence => self.look_whether_silent(),
                     Wake::Watchdog => self.tell_overdue(),
@@ -385,62 +382,6 @@ impl Monitor {
             self.outbox.push(FromMonitor::Deadlocked { resource, resource_type, dll_name, call, waited_ms });
         }
         self.arm_watchdog();
-    }
-
-    /// Resources may be brought online now.
-    pub(crate) fn has_lease(&self) -> bool {
-        lock(&self.lease).is_valid(now_ms())
-    }
-
-    fn hear_lease(&self, stamp: u64, remaining_ms: u64) {
-        self.outbox.confirm();
-        let now = now_ms();
-        let (was_valid, is_valid) = {
-            let mut lease = lock(&self.lease);
-            let was_valid = lease.is_valid(now);
-            if !lease.granted(now, stamp, remaining_ms) {
-                return;
-            }
-            (was_valid, lease.is_valid(now))
-        };
-        self.look_at_lease();
-        self.scheduler.set(Wake::Silence, Some(self.silent_from()));
-        if is_valid && !was_valid {
-            self.all().iter().for_each(|instance| instance.look_again());
-        }
-    }
-
-    fn look_at_lease(&self) {
-        let (is_over, next) = {
-            let mut lease = lock(&self.lease);
-            (lease.expired(now_ms()), lease.next_deadline())
-        };
-        self.scheduler.set(Wake::LeaseEnd, next);
-        if is_over {
-            self.outbox.note(
-                Level::Error,
-                None,
-                "the lease of the Cluster service ran out; all resources of this monitor are terminated",
-            );
-            self.all().iter().for_each(|instance| instance.lease_lost());
-        }
-    }
-
-    /// The service has not answered for so long that it is frozen or gone. Nobody is left to say that a quorum device is to
-    /// be released; and a device does not need a lease to be defended, so the end of the lease alone says nothing.
-    pub(crate) fn is_service_silent(&self) -> bool {
-        now_ms() >= self.silent_from()
-    }
-
-    fn silent_from(&self) -> u64 {
-        lock(&self.lease).silent_from(self.started_ms)
-    }
-
-    fn look_whether_silent(&self) {
-        if self.is_service_silent() {
-            let why = "the Cluster service no longer responds";
-            self.all().iter().for_each(|instance| instance.give_up_device(why));
-        }
     }
 
     fn instance(&self, id: Guid) -> Option<Arc<Instance>> {

@@ -44,7 +44,7 @@ pub const WINDOWS_DLL_DIRS_VARIABLE: &str = "WOLFDEN_WINDOWS_DLL_DIRS";
 /// Message framing. An oversized message ends the connection.
 pub const FRAMES: Frames = Frames::up_to(8 << 20);
 
-/// How often a monitor asks for its lease, in milliseconds (see [`FromMonitor::LeasePing`]).
+/// How often a monitor that has work asks for its lease, in milliseconds (see [`FromMonitor::LeasePing`]).
 pub const LEASE_PING_MS: u64 = 100;
 
 /// Identifies a request that expects a response: a service's control call or a monitor's registry request.

@@ -30,6 +30,8 @@ use super::wine::world::{Ground, World};
 
 /// How many messages wait for a monitor. One that lets more pile up hangs, and is ended.
 const QUEUE_MESSAGES: usize = 4096;
+/// How many of them join the first in one write.
+const MESSAGES_PER_WRITE: usize = 64;
 /// How long a new monitor may take to connect.
 const CONNECT_LIMIT: Duration = Duration::from_secs(15);
 /// How long a monitor may take to end after its connection has.
@@ -311,11 +313,16 @@ impl Task {
             run_dir: setting.run_dir.clone(),
         });
         while let Some(message) = next {
-            let frame = match FRAMES.encode(&message) {
-                Ok(frame) => frame,
-                Err(error) => return error.to_string(),
-            };
-            match tokio::time::timeout(WRITE_LIMIT, to.write_all(&frame)).await {
+            // One write for what is there already.
+            let mut frames = Vec::new();
+            let waiting = std::iter::from_fn(|| messages.try_recv().ok()).take(MESSAGES_PER_WRITE);
+            for message in std::iter::once(message).chain(waiting) {
+                match FRAMES.encode(&message) {
+                    Ok(frame) => frames.extend(frame),
+                    Err(error) => return error.to_string(),
+                }
+            }
+            match tokio::time::timeout(WRITE_LIMIT, to.write_all(&frames)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => return error.to_string(),
                 Err(_) => return format!("it read nothing for {} s", WRITE_LIMIT.as_secs()),

@@ -29,6 +29,27 @@ fn nothing_comes_online_before_the_first_lease() {
     service.shut_down();
 }
 
+#[test]
+fn a_monitor_without_work_gives_its_lease_up_and_starts_nothing_before_the_next() {
+    let mut service = Service::start(&[]);
+    open_good(&mut service, 1);
+    assert!((0..20).any(|_| service.pings_in_a_while() == 0), "it goes on asking");
+    // Its last lease would last for a minute.
+    service.set_lease(None);
+    let online = service.call(1, EntryPoint::Online);
+    assert!((0..20).any(|_| service.pings_in_a_while() > 0), "it does not ask again");
+    assert!(!service.heard_so_far().iter().any(|message| matches!(message, FromMonitor::Status { .. })));
+    service.set_lease(Some(60_000));
+    assert_eq!(service.outcome(1, online), Status::Online);
+    // What runs keeps it asking, although the service has nothing more to say.
+    let mut pings = 0;
+    assert!((0..40).any(|_| {
+        pings += service.pings_in_a_while();
+        pings >= 10
+    }));
+    service.shut_down();
+}
+
 /// A resource that is online and one that is pending; then the lease ends in the given way.
 fn check_lease_end(end: impl Fn(&Service)) {
     let mut service = Service::start_with_lease(&[], 2_000);

@@ -32,6 +32,7 @@ pub(crate) struct Service {
     /// What a library said about its last failure.
     pub(crate) words: String,
     lease_ms: Arc<AtomicU64>,
+    pings: Arc<AtomicU64>,
     pub(crate) hive: Arc<Mutex<Hive>>,
     pub(crate) dir: tempfile::TempDir,
     generation: u64,
@@ -87,19 +88,39 @@ impl Service {
         send(&socket, &ToMonitor::Welcome { node: "n1".into(), node_id: 1, shared_dir, run_dir });
         let (outbox, inbox) = channel();
         let (lease_ms, hive) = (Arc::new(AtomicU64::new(lease_ms)), Arc::default());
+        let pings = Arc::default();
         let reader = Reader {
             socket: socket.try_clone().expect("a socket"),
             outbox,
             lease_ms: Arc::clone(&lease_ms),
+            pings: Arc::clone(&pings),
             hive: Arc::clone(&hive),
         };
         std::thread::spawn(move || reader.run());
-        Self { monitor, socket, inbox, heard: Vec::new(), words: String::new(), lease_ms, hive, dir, generation: 0 }
+        Self {
+            monitor,
+            socket,
+            inbox,
+            heard: Vec::new(),
+            words: String::new(),
+            lease_ms,
+            pings,
+            hive,
+            dir,
+            generation: 0,
+        }
     }
 
     /// From now on the lease is granted for so long; 0 takes it back, `None` answers no more.
     pub(crate) fn set_lease(&self, lease_ms: Option<u64>) {
         self.lease_ms.store(lease_ms.unwrap_or(u64::MAX), Ordering::SeqCst);
+    }
+
+    /// How often the monitor asks for its lease within the time of five renewals.
+    pub(crate) fn pings_in_a_while(&self) -> u64 {
+        let before = self.pings.load(Ordering::SeqCst);
+        std::thread::sleep(Duration::from_millis(5 * LEASE_PING_MS));
+        self.pings.load(Ordering::SeqCst) - before
     }
 
     pub(crate) fn send(&self, message: &ToMonitor) {
@@ -311,6 +332,7 @@ struct Reader {
     socket: TcpStream,
     outbox: Sender<FromMonitor>,
     lease_ms: Arc<AtomicU64>,
+    pings: Arc<AtomicU64>,
     hive: Arc<Mutex<Hive>>,
 }
 
@@ -318,10 +340,13 @@ impl Reader {
     fn run(self) {
         while let Ok(Some(message)) = FRAMES.read::<FromMonitor>(&self.socket) {
             match message {
-                FromMonitor::LeasePing { stamp } => match self.lease_ms.load(Ordering::SeqCst) {
-                    u64::MAX => {}
-                    remaining_ms => send(&self.socket, &ToMonitor::Lease { stamp, remaining_ms }),
-                },
+                FromMonitor::LeasePing { stamp } => {
+                    self.pings.fetch_add(1, Ordering::SeqCst);
+                    match self.lease_ms.load(Ordering::SeqCst) {
+                        u64::MAX => {}
+                        remaining_ms => send(&self.socket, &ToMonitor::Lease { stamp, remaining_ms }),
+                    }
+                }
                 FromMonitor::Registry { request, call } => {
                     let answer = registry(&mut self.hive.lock().expect("no panic"), call);
                     send(&self.socket, &ToMonitor::RegistryAnswer { request, answer });
