@@ -1,4 +1,4 @@
-//! Many clients at the same time, each with a connection of its own. They share a thread: what is measured is the server.
+//! One client or many at the same time, each with a connection of its own. They share a thread: what is measured is the server.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -9,9 +9,11 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Method, Request};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
 use tokio::task::LocalSet;
 
 use super::Measured;
+use super::floor::middle_ms;
 
 /// What each of them asks for, again and again.
 pub(super) struct Wish {
@@ -24,10 +26,16 @@ pub(super) struct Wish {
     pub(super) body: String,
 }
 
+/// How long one client waits for an answer: the median, in ms.
+pub(super) fn alone(wish: &Wish) -> Measured {
+    let (runtime, local) = (runtime()?, LocalSet::new());
+    let mut connection = local.block_on(&runtime, connect(&wish.address))?;
+    middle_ms(|| local.block_on(&runtime, ask(&mut connection, wish)))
+}
+
 /// How many times a second so many clients succeed together.
 pub(super) fn together(clients: usize, time: Duration, wish: &Wish) -> Measured {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| e.to_string())?;
-    let local = LocalSet::new();
+    let (runtime, local) = (runtime()?, LocalSet::new());
     runtime.block_on(local.run_until(async {
         let mut connections = Vec::new();
         for _ in 0..clients {
@@ -43,6 +51,10 @@ pub(super) fn together(clients: usize, time: Duration, wish: &Wish) -> Measured 
     }))
 }
 
+fn runtime() -> Result<Runtime, String> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| error.to_string())
+}
+
 async fn connect(address: &str) -> Result<SendRequest<String>, String> {
     let stream = TcpStream::connect(address).await.map_err(|error| format!("{address}: {error}"))?;
     stream.set_nodelay(true).map_err(|error| error.to_string())?;
@@ -54,21 +66,23 @@ async fn connect(address: &str) -> Result<SendRequest<String>, String> {
 async fn work(mut connection: SendRequest<String>, wish: &Wish, until: Instant) -> Result<u32, String> {
     let mut done = 0;
     while Instant::now() < until {
-        let mut request = Request::builder().method(&wish.method).uri(&wish.path).header("host", &wish.address);
-        if !wish.token.is_empty() {
-            request = request.header("authorization", format!("Bearer {}", wish.token));
-        }
-        let request = request.body(wish.body.clone()).map_err(|error| error.to_string())?;
-        connection.ready().await.map_err(|error| error.to_string())?;
-        let answer = connection.send_request(request).await.map_err(|error| error.to_string())?;
-        let status = answer.status();
-        read(answer.into_body()).await?;
-        if !status.is_success() {
-            return Err(format!("{} {}: {status}", wish.method, wish.path));
-        }
+        ask(&mut connection, wish).await?;
         done += 1;
     }
     Ok(done)
+}
+
+async fn ask(connection: &mut SendRequest<String>, wish: &Wish) -> Result<(), String> {
+    let mut request = Request::builder().method(&wish.method).uri(&wish.path).header("host", &wish.address);
+    if !wish.token.is_empty() {
+        request = request.header("authorization", format!("Bearer {}", wish.token));
+    }
+    let request = request.body(wish.body.clone()).map_err(|error| error.to_string())?;
+    connection.ready().await.map_err(|error| error.to_string())?;
+    let answer = connection.send_request(request).await.map_err(|error| error.to_string())?;
+    let status = answer.status();
+    read(answer.into_body()).await?;
+    if status.is_success() { Ok(()) } else { Err(format!("{} {}: {status}", wish.method, wish.path)) }
 }
 
 async fn read(mut body: Incoming) -> Result<(), String> {

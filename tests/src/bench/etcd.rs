@@ -16,7 +16,7 @@ const MEMBERS: usize = 3;
 /// How long they may take to elect a leader.
 const READY_LIMIT: Duration = Duration::from_secs(30);
 /// Writes `v` to `k`; both are base64.
-pub(super) const PUT: &str = r#"{"key":"aw==","value":"dg=="}"#;
+const PUT: &str = r#"{"key":"aw==","value":"dg=="}"#;
 
 /// Ends with the measurement, however that goes.
 struct Member(Child);
@@ -28,7 +28,7 @@ impl Drop for Member {
     }
 }
 
-/// Starts them and measures at one.
+/// Starts them and measures at the leader, as is done with Wolfden.
 pub(super) fn with(measure: impl FnOnce(&Rest) -> Measured) -> Measured {
     with_processes(|member, _| measure(member))
 }
@@ -54,22 +54,24 @@ pub(super) fn with_processes(measure: impl FnOnce(&Rest, &[u32]) -> Measured) ->
         command.args(["--initial-cluster", &cluster.join(",")]);
         members.push(Member(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().map_err(failed)?));
     }
-    let (member, begun) = (Rest::new(&clients[0]), Instant::now());
-    while let Err(why) = put(&member, PUT) {
+    let begun = Instant::now();
+    let leader = loop {
+        if let Some(leader) = clients.iter().map(|url| Rest::new(url)).find(leads) {
+            break leader;
+        }
         if begun.elapsed() > READY_LIMIT {
-            return Err(format!("etcd is not ready: {why}"));
+            return Err(format!("etcd has elected no leader within {} s", READY_LIMIT.as_secs()));
         }
         std::thread::sleep(Duration::from_millis(100));
-    }
+    };
     let processes: Vec<u32> = members.iter().map(|member| member.0.id()).collect();
-    measure(&member, &processes)
+    measure(&leader, &processes)
 }
 
-/// One write, safe when it returns.
-pub(super) fn put(member: &Rest, body: &str) -> Result<(), String> {
+fn leads(member: &Rest) -> bool {
     // Who sends a cookie is not given a token, which etcd would refuse.
-    let answer = member.send("POST", "/v3/kv/put", Some(body.to_owned()), &[("cookie", "none")]);
-    if answer.status == 200 { Ok(()) } else { Err(format!("{} {}", answer.status, answer.text)) }
+    let status = member.send("POST", "/v3/maintenance/status", Some("{}".to_owned()), &[("cookie", "none")]).body;
+    status["leader"].is_string() && status["leader"] == status["header"]["member_id"]
 }
 
 /// What the clients of a member write.

@@ -78,7 +78,7 @@ pub struct Row {
     pub unit: &'static str,
     /// Measures Wolfden.
     pub ours: fn(Scale) -> Measured,
-    /// The others; the first one that is there is compared.
+    /// The others; the first one is compared.
     pub neighbours: &'static [Neighbour],
     /// What Wolfden should reach.
     pub aim: Aim,
@@ -89,6 +89,8 @@ pub struct Row {
 pub struct Outcome {
     /// What was measured.
     pub row: Row,
+    /// At which size.
+    pub scale: Scale,
     /// Wolfden.
     pub ours: Measured,
     /// The neighbours, by name.
@@ -119,27 +121,23 @@ impl Outcome {
                 break;
             }
         }
-        Outcome::put_together(row, ours, others)
-    }
-
-    fn put_together(row: Row, ours: Vec<Measured>, others: Vec<Vec<Measured>>) -> Outcome {
         let named = row.neighbours.iter().map(|neighbour| neighbour.name);
-        Outcome { row, ours: middle(ours), neighbours: named.zip(others.into_iter().map(middle)).collect() }
+        Outcome { row, scale, ours: middle(ours), neighbours: named.zip(others.into_iter().map(middle)).collect() }
     }
 
     /// How many times as much as the first neighbour Wolfden needs; below 1 it is better.
     #[must_use]
     pub fn ratio(&self) -> Option<f64> {
-        let other = self.neighbours.iter().find_map(|(_, measured)| measured.as_ref().ok())?;
+        let other = self.neighbours.first()?.1.as_ref().ok()?;
         let ours = self.ours.as_ref().ok()?;
         let ratio = if self.row.is_more_better() { other / ours } else { ours / other };
         ratio.is_finite().then_some(ratio)
     }
 
-    /// Is the aim reached? `None`: it cannot be told.
+    /// Is the aim reached? `None`: it cannot be told. A quick run has other sizes and another build than the aims speak of.
     #[must_use]
     pub fn is_reached(&self) -> Option<bool> {
-        let ours = *self.ours.as_ref().ok()?;
+        let ours = *self.ours.as_ref().ok().filter(|_| !self.scale.is_quick)?;
         match self.row.aim {
             Aim::Times(times) => self.ratio().map(|ratio| ratio <= times),
             Aim::AtMost(most) => Some(ours <= most),

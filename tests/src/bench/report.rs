@@ -33,11 +33,20 @@ pub fn markdown(outcomes: &[Outcome], machine: &str) -> String {
             outcome.row.name,
             shown(&outcome.ours, outcome.row.unit),
             others.join(", "),
-            outcome.ratio().map(short).unwrap_or_default(),
+            outcome.ratio().map(ratio).unwrap_or_default(),
             aim(outcome),
         );
     }
     text + "\nThe ratio is what Wolfden needs, compared with the first of the others; below 1 it is better.\n"
+}
+
+/// With two digits that say something.
+fn ratio(ratio: f64) -> String {
+    match ratio {
+        ..0.01 => format!("{ratio:.4}"),
+        ..0.1 => format!("{ratio:.3}"),
+        _ => short(ratio),
+    }
 }
 
 fn aim(outcome: &Outcome) -> String {
@@ -77,34 +86,37 @@ pub fn worse(outcomes: &[Outcome], kept: &Kept) -> Vec<String> {
     let compare = |outcome: &Outcome| {
         let (now, before) = (outcome.ratio()?, *kept.get(outcome.row.name)?);
         (now > before * ALLOWED)
-            .then(|| format!("{}: the ratio is {}, and was {}", outcome.row.name, short(now), short(before)))
+            .then(|| format!("{}: the ratio is {}, and was {}", outcome.row.name, ratio(now), ratio(before)))
     };
     outcomes.iter().filter_map(compare).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Row;
+    use super::super::{Row, Scale};
     use super::*;
 
     fn outcome(ours: Measured, others: Vec<(&'static str, Measured)>, unit: &'static str) -> Outcome {
         let row = Row { name: "a write", unit, ours: |_| Ok(0.0), neighbours: &[], aim: Aim::Times(1.0) };
-        Outcome { row, ours, neighbours: others }
+        Outcome { row, scale: Scale { is_quick: false }, ours, neighbours: others }
     }
 
     #[test]
     fn a_ratio_that_got_worse_is_told_and_a_missing_neighbour_is_named() {
         let kept = Kept::from([("a write".to_owned(), 1.0)]);
-        let slow = outcome(Ok(2.8), vec![("gone", Err("not installed".into())), ("etcd", Ok(2.0))], "ms");
+        let slow = outcome(Ok(2.8), vec![("etcd", Ok(2.0)), ("gone", Err("not installed".into()))], "ms");
         assert_eq!(slow.ratio(), Some(1.4));
         assert_eq!(worse(std::slice::from_ref(&slow), &kept), ["a write: the ratio is 1.40, and was 1.00"]);
         let table = markdown(&[slow], "a machine");
-        assert!(table.contains("gone: not installed, etcd: 2.00 | 1.40 | ratio at most 1: **no**"), "{table}");
+        assert!(table.contains("etcd: 2.00, gone: not installed | 1.40 | ratio at most 1: **no**"), "{table}");
         // More writes per second are better.
         let fast = outcome(Ok(2_800.0), vec![("etcd", Ok(2_000.0))], "writes/s");
         assert!(worse(std::slice::from_ref(&fast), &kept).is_empty());
         assert_eq!(fast.is_reached(), Some(true));
-        let alone = outcome(Ok(1.0), vec![("gone", Err("not installed".into()))], "ms");
+        assert_eq!(Outcome { scale: Scale { is_quick: true }, ..fast }.is_reached(), None);
+        // The kept ratio is one to the first neighbour, so no other stands in for it.
+        let alone = outcome(Ok(1.0), vec![("gone", Err("not installed".into())), ("a sync", Ok(0.1))], "ms");
         assert_eq!((alone.ratio(), alone.is_reached()), (None, None));
+        assert_eq!(ratio(0.001_96), "0.0020");
     }
 }

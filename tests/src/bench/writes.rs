@@ -5,8 +5,8 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::clients::{Wish, together};
-use super::floor::{FDATASYNC, ROUND_TRIP, middle_ms};
+use super::clients::{Wish, alone, together};
+use super::floor::{FDATASYNC, ROUND_TRIP};
 use super::{Aim, Measured, Neighbour, Row, Scale, etcd};
 use crate::ground::Ground;
 use crate::lab::Lab;
@@ -21,12 +21,12 @@ pub(super) const ROWS: &[Row] = &[
     Row {
         name: "durable write, 3 nodes, one client, median",
         unit: "ms",
-        ours: |_| with_lab(|node| one_by_one(node, "Bench")),
+        ours: |_| with_lab(|node| alone(&write_to(node))),
         neighbours: &[
             Neighbour {
                 name: "etcd",
                 needs: etcd::NEEDS,
-                measure: |_| etcd::with(|member| put_one_by_one(member, etcd::PUT)),
+                measure: |_| etcd::with(|member| alone(&etcd::write_to(member))),
             },
             FDATASYNC,
             ROUND_TRIP,
@@ -54,13 +54,13 @@ pub(super) const ROWS: &[Row] = &[
                         (first..first + AT_ONCE).map(|number| value(&format!("V{number}"))).collect();
                     node.change("PUT", "/registry?key=Full", json!({ "Values": values }));
                 }
-                one_by_one(node, "Full")
+                alone(&write_into(node, "Full"))
             })
         },
         neighbours: &[Neighbour {
             name: "an empty key",
             needs: &[],
-            measure: |_| with_lab(|node| one_by_one(node, "Empty")),
+            measure: |_| with_lab(|node| alone(&write_into(node, "Empty"))),
         }],
         aim: Aim::Times(1.5),
     },
@@ -84,25 +84,16 @@ fn value(name: &str) -> Value {
     json!({ "Name": name, "Type": "REG_DWORD", "Value": 1 })
 }
 
-fn one_by_one(node: &Rest, key: &str) -> Measured {
-    let body = json!({ "Values": [value("One")] });
-    node.change("PUT", &format!("/registry?key={key}"), body.clone());
-    middle_ms(|| {
-        let answer = node.ask("PUT", &format!("/registry?key={key}"), body.clone());
-        if answer.is_accepted() { Ok(()) } else { Err(answer.text) }
-    })
-}
-
-fn put_one_by_one(member: &Rest, body: &str) -> Measured {
-    middle_ms(|| etcd::put(member, body))
-}
-
 /// What the clients of a node write.
 pub(super) fn write_to(node: &Rest) -> Wish {
+    write_into(node, "Bench")
+}
+
+fn write_into(node: &Rest, key: &str) -> Wish {
     Wish {
         address: node.url().trim_start_matches("http://").to_owned(),
         method: Method::PUT,
-        path: "/api/v1/registry?key=Bench".to_owned(),
+        path: format!("/api/v1/registry?key={key}"),
         token: node.token().to_owned(),
         body: json!({ "Values": [value("One")] }).to_string(),
     }
