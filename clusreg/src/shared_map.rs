@@ -46,8 +46,11 @@ impl<K, V> SharedMap<K, V> {
     {
         let hint = self.hint.load(Relaxed) as usize;
         let (chunk, place) = (hint / CHUNK, hint % CHUNK);
-        if self.chunks.get(chunk).and_then(|chunk| chunk.get(place)).is_some_and(|(known, _)| known.borrow() == key) {
-            return Ok((chunk, place));
+        let from_there = self.chunks.get(chunk).and_then(|chunk| chunk.get(place..)).unwrap_or_default();
+        // The same key again, or the next of a walk in order.
+        if let Some(ahead) = from_there.iter().take(2).position(|(known, _)| known.borrow() == key) {
+            self.hint.store((hint + ahead) as u32, Relaxed);
+            return Ok((chunk, place + ahead));
         }
         let found = self.place_by(|known| known.borrow().cmp(key));
         let (Ok((chunk, place)) | Err((chunk, place))) = found;

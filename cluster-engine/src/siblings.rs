@@ -18,7 +18,7 @@ const CHECKED: u64 = 64;
 /// A cluster with more resources is not small.
 const SMALL: usize = 100;
 /// Results are kept for those who are so many entries behind.
-const KEPT: u64 = 128;
+const KEPT: u64 = 32;
 
 /// State shared by the replicas in one process.
 #[derive(Clone, Default)]

@@ -1,12 +1,14 @@
 //! The name index. It is derived from the configuration, updated with it, and not persisted.
 
+use std::sync::Arc;
+
 use clusreg::SharedMap;
 
 use crate::Guid;
 
 /// Objects by folded name. Two of the same name but for its case can be there from before names were compared without it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Names(SharedMap<String, Vec<Guid>>);
+pub(super) struct Names(SharedMap<Arc<str>, Vec<Guid>>);
 
 impl Names {
     /// An object has another name; `None`: it is not there.
@@ -22,7 +24,7 @@ impl Names {
                 all.insert(all.partition_point(|known| *known < id), id);
             }
             if !all.is_empty() {
-                self.0.insert(folded, all);
+                self.0.insert(folded.into(), all);
             }
         }
     }

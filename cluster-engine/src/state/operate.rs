@@ -364,7 +364,8 @@ impl ClusterState {
             self.plan_balance(at);
         }
         self.touch_dependents(None, effects);
-        let groups: Vec<Guid> = self.groups.keys().copied().collect();
+        let has_timer = |group: &&Group| group.start_at.is_some() || group.failback_at.is_some();
+        let groups: Vec<Guid> = self.groups.values().filter(has_timer).map(|group| group.id).collect();
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             if due(group.start_at) {

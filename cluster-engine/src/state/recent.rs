@@ -3,6 +3,7 @@
 //!
 //! Each notice is kept in serialized form, which is cheap and lets a later version skip those it cannot read.
 
+use bytes::Bytes;
 use clusreg::SharedMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -18,7 +19,7 @@ const LONGEST: usize = 4_096;
 pub struct Recent {
     /// Numbered in their order. Written down as a list.
     #[serde(serialize_with = "to_list", deserialize_with = "from_list")]
-    notices: SharedMap<u64, Vec<u8>>,
+    notices: SharedMap<u64, Bytes>,
     last: Option<LogPlace>,
 }
 
@@ -30,11 +31,11 @@ impl PartialEq for Recent {
     }
 }
 
-fn to_list<S: Serializer>(notices: &SharedMap<u64, Vec<u8>>, serializer: S) -> Result<S::Ok, S::Error> {
+fn to_list<S: Serializer>(notices: &SharedMap<u64, Bytes>, serializer: S) -> Result<S::Ok, S::Error> {
     notices.values().collect::<Vec<_>>().serialize(serializer)
 }
 
-fn from_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SharedMap<u64, Vec<u8>>, D::Error> {
+fn from_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<SharedMap<u64, Bytes>, D::Error> {
     Ok((0..).zip(Vec::deserialize(deserializer)?).collect())
 }
 
@@ -45,7 +46,8 @@ impl Recent {
         }
         // From the last one back: of very many, the first would be forgotten at once.
         let mut room = [0; LONGEST];
-        let write = |notice: &Notice| Some((notice.place, postcard::to_slice(notice, &mut room).ok()?.to_vec()));
+        let write =
+            |notice: &Notice| Some((notice.place, Bytes::copy_from_slice(postcard::to_slice(notice, &mut room).ok()?)));
         let told = notices.iter().rev().filter(|notice| notice.level > Level::Debug);
         for (place, bytes) in told.filter_map(write).take(NOTICES).collect::<Vec<_>>().into_iter().rev() {
             let number = self.notices.last().map_or(0, |(last, _)| last + 1);
