@@ -18,6 +18,9 @@ use crate::{Millis, Time};
 /// less.
 const WITNESS_PATIENCE: u64 = 2;
 
+/// A lease that has used up this part of its length has missed a renewal.
+const OLD_LEASE: u64 = 4;
+
 /// To whom heartbeats go.
 #[derive(Debug, Default)]
 pub(crate) struct Beats {
@@ -72,9 +75,12 @@ impl Engine {
     }
 
     fn send_beat(&mut self, to: NodeId, wants_answer: bool, contact: Option<Time>) {
-        if self.leader() == Some(to) {
+        let is_to_leader = self.leader() == Some(to);
+        if is_to_leader {
             self.membership.note_ack(to);
         }
+        // After a short cut or freeze the next renewal may come too late, so it is asked for. A leader's answer asks nothing.
+        let wants_answer = wants_answer || is_to_leader && self.is_lease_old();
         let committed = self.leading().unwrap_or(&self.replica).committed();
         let witness = self.witness_beat();
         let missed = self.missed();
@@ -83,6 +89,11 @@ impl Engine {
         }
         let beat = self.membership.heartbeat(to, self.now, wants_answer, contact, committed, witness);
         self.say(to, PeerBody::Heartbeat(Heartbeat { clock: self.clock(), ..beat }));
+    }
+
+    fn is_lease_old(&self) -> bool {
+        let length = lease_length(self.detection()).0;
+        self.membership.granted_until().is_none_or(|until| until < self.now + Millis(length - length / OLD_LEASE))
     }
 
     pub(crate) fn heartbeat(&mut self, from: NodeId, beat: &Heartbeat) {

@@ -12,8 +12,8 @@
 //! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is measured on one clock.
 //! 2. A response to the leader, in the leader's term, is an *acknowledgement*. The leader's **contact** is its latest
 //!    timestamp that a majority (itself included) has acknowledged. Its own lease ends at contact + T1.
-//! 3. The leader sends each node the age of its contact. The node's lease ends at (its echoed timestamp) - age + T1.
-//!    That timestamp precedes the measurement of the age, so this lease never outlasts the leader's.
+//! 3. The leader sends each node the age that its contact had when that node was last heard. The node's lease ends at
+//!    (its echoed timestamp) - age + T1. That timestamp precedes the hearing, so this lease never outlasts the leader's.
 //! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a majority stopped
 //!    acknowledging it. So each node also reports the age of the last heartbeat it acknowledged from an earlier leader.
 //!    The newest among a majority is the latest possible past contact.
@@ -41,7 +41,7 @@ pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 pub struct Heartbeat {
     /// The sender's incarnation.
     pub incarnation: u64,
-    /// The sender is the leader and expects an immediate response.
+    /// The sender expects an immediate response: it is the leader, or its lease is getting old.
     pub wants_answer: bool,
     /// The send time, on the sender's monotonic clock.
     pub sent: Time,
@@ -52,7 +52,7 @@ pub struct Heartbeat {
     /// The `sent` of the last heartbeat from the receiver, and the incarnation that sent it, since an earlier
     /// incarnation may have used a different clock.
     pub echo: Option<(u64, Time)>,
-    /// From a leader: how old its contact with a majority is.
+    /// From a leader: how much older its contact with a majority is than the arrival of the heartbeat that it echoes.
     pub contact_age: Option<Millis>,
     /// From a leader: everything up to this log index is committed.
     pub committed: u64,
@@ -220,7 +220,7 @@ impl Membership {
             clock: now,
             term: self.term,
             echo: self.peers.get(&to).and_then(|p| Some((p.incarnation, p.stamp?))),
-            contact_age: contact.map(|c| now.since(c)),
+            contact_age: contact.map(|contact| self.last_heard(to).unwrap_or(now).since(contact)),
             committed,
             past_ack_age: now.since(self.past_ack()),
             witness,

@@ -3,6 +3,7 @@
 mod backups;
 mod clocks;
 mod experiments;
+mod leases;
 mod quorum_change;
 mod reads;
 mod reports;

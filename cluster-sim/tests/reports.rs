@@ -109,24 +109,24 @@ fn lanes_follow_the_story() {
         until settled\npause n1\nuntil settled\nfreeze n3\nuntil n3 is Down\nthaw n3\nuntil settled\n";
     expect![[r#"
         0 Quiet Not running -
-        3228 Apart No quorum -
-        3279 Busy Joining -
-        3281 Well Up -
-        5332 Partly Paused -
+        3172 Apart No quorum -
+        3175 Busy Joining -
+        3179 Well Up -
+        5251 Partly Paused -
     "#]]
     .assert_eq(&lane(script, "n1"));
     expect![[r#"
         0 Well Up -
-        7378 Frozen Frozen -
-        8333 Apart No quorum -
-        8379 Busy Joining -
-        8381 Well Up -
+        7269 Frozen Frozen -
+        8273 Apart No quorum -
+        8275 Busy Joining -
+        8279 Well Up -
     "#]]
     .assert_eq(&lane(script, "n3"));
     expect![[r#"
         0 Well Online n1
-        1203 Busy Pending n2
-        1209 Well Online n2
+        1147 Busy Pending n2
+        1153 Well Online n2
     "#]]
     .assert_eq(&lane(script, "Web"));
 }

@@ -55,11 +55,11 @@ table! {
     // Rules of the engine.
     no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 70, ["one_host"];
     ignore_lease: engine(|e| e.ignore_lease = true), Nodes 49, ["one_host"];
-    trust_stale_state: engine(|e| e.trust_stale_state = true), Parting 126, ["one_host", "owner_durable"];
-    answer_before_commit: engine(|e| e.answer_before_commit = true), Dying 6, ["acknowledged_is_kept"];
-    unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 55, ["refusal_changes_nothing"];
+    trust_stale_state: engine(|e| e.trust_stale_state = true), Parting 19, ["one_host", "owner_durable"];
+    answer_before_commit: engine(|e| e.answer_before_commit = true), Dying 7, ["acknowledged_is_kept"];
+    unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 33, ["refusal_changes_nothing"];
     read_without_asking: engine(|e| e.read_without_asking = true), Reading 0, ["acknowledged_is_kept"];
-    believe_everybody: engine(|e| e.believe_everybody = true), Backups 49,
+    believe_everybody: engine(|e| e.believe_everybody = true), Backups 100,
         ["acknowledged_is_kept", "one_quorum", "same_state"];
     ack_before_persist: engine(|e| e.replica = replica::Sabotage { ack_before_persist: true, ..Default::default() }),
         Dying 49, ["acknowledged_is_kept", "same_state", "one_quorum"];
@@ -81,7 +81,7 @@ table! {
     clocks_that_race: world(|w| w.clocks_race = true), Failing 616, ["threshold_kept"];
     a_service_that_nobody_wakes: world(|w| w.nobody_wakes = true), Nodes 0, ["heals"];
     // The rules of the witness (docs/witness.md). R2 alone shows nothing: R3 and R5 come after the flush and hold.
-    r1_shared_store: world(|w| w.witness_shares_store = true), Disk 12,
+    r1_shared_store: world(|w| w.witness_shares_store = true), Disk 171,
         ["acknowledged_is_kept", "same_state", "one_quorum", "heals"];
     r1_copy_before_the_raise: world(|w| w.witness_copies_first = true), Disk 0,
         ["acknowledged_is_kept", "same_state", "one_quorum"];
