@@ -25,6 +25,8 @@ const QUIET_MIN: Millis = Millis(3_000);
 const LOOK: Millis = Millis(25);
 /// A resource that fails for good fails Online so often.
 const FOR_GOOD: u32 = u32::MAX;
+/// Of more members than this the table names those that are missing.
+const LISTED_MEMBERS: usize = 8;
 /// Most nodes that a sweep takes: as many as a cluster can have.
 pub const MOST_NODES: usize = limits::NODES;
 /// Most resources: each fails once, and the whole cluster is simulated for it.
@@ -290,21 +292,27 @@ impl Sweep {
                 .chain(groups.iter().copied())
                 .map(str::to_owned)
                 .collect(),
-            row("(none)".to_owned(), &self.before, None, &groups),
+            row("(none)".to_owned(), &self.before, None, &self.before),
         ];
         for case in &self.cases {
             let took = Some(case.took_ms.map_or("never".to_owned(), |ms| format!("{:.1} s", ms_to_s(ms))));
-            rows.push(row(case.faults.join(" + "), &case.after, took, &groups));
+            rows.push(row(case.faults.join(" + "), &case.after, took, &self.before));
         }
         aligned(&rows)
     }
 }
 
-fn row(what: String, there: &Situation, took: Option<String>, groups: &[&str]) -> Vec<String> {
+fn row(what: String, there: &Situation, took: Option<String>, before: &Situation) -> Vec<String> {
     let quorum = if there.quorum { "kept" } else { "LOST" }.to_owned();
-    let members = if there.members.is_empty() { "-".to_owned() } else { there.members.join(" ") };
+    let missing: Vec<&str> = before.members.iter().filter(|m| !there.members.contains(m)).map(String::as_str).collect();
+    let members = match there.members.len() {
+        0 => "-".to_owned(),
+        1..=LISTED_MEMBERS => there.members.join(" "),
+        count if missing.is_empty() => format!("all {count}"),
+        _ => format!("all but {}", missing.join(" ")),
+    };
     let mut cells = vec![what, quorum, took.unwrap_or_else(|| "-".to_owned()), members];
-    for name in groups {
+    for GroupThere { name, .. } in &before.groups {
         let group = there.groups.iter().find(|g| g.name == *name);
         cells.push(match group {
             Some(GroupThere { node: Some(node), state, .. }) if state == "Online" => node.clone(),

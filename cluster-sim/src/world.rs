@@ -99,6 +99,8 @@ pub struct World {
     pub taken: usize,
     /// Steps of engines so far.
     pub steps: u64,
+    /// Whose engine made the last one.
+    pub stepped: NodeId,
     /// Facts for the invariants that cannot be seen in the world any more when a step is over; taken with `seen`.
     pub facts: Vec<Fact>,
     /// How many of them were taken before.
@@ -169,6 +171,7 @@ impl World {
             seen: Vec::new(),
             taken: 0,
             steps: 0,
+            stepped: NodeId(0),
             facts: Vec::new(),
             facts_taken: 0,
             runs_changed: 0,
@@ -294,8 +297,8 @@ impl World {
     #[must_use]
     pub fn is_connected(&self, a: NodeId, b: NodeId) -> bool {
         let hear = |way| self.is_wired(a, b, way) && self.is_wired(b, a, way);
-        let count = self.newest_state().map_or(0, |state| state.config.networks.len());
-        hear(None) || (0..count).any(|place| hear(self.network(place)))
+        let count = || self.newest_state().map_or(0, |state| state.config.networks.len());
+        hear(None) || (0..count()).any(|place| hear(self.network(place)))
     }
 
     /// Do all machines hear each other?

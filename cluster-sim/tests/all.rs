@@ -10,6 +10,7 @@ mod reports;
 mod reservation;
 mod sabotage;
 mod scenarios;
+mod sizes;
 mod store;
 mod storms;
 mod witness_pauses;

@@ -16,6 +16,7 @@ pub mod refusal_changes_nothing;
 pub mod same_state;
 pub mod threshold_kept;
 
+use crate::machine::Machine;
 use crate::world::facts::Fact;
 use crate::world::{Seen, World};
 
@@ -42,6 +43,15 @@ pub struct Look<'a> {
     pub facts: &'a [Fact],
     /// What was newly seen.
     pub seen: &'a [Seen],
+    /// The machine of the step, when nothing but one step has happened.
+    only: Option<&'a Machine>,
+}
+
+impl<'a> Look<'a> {
+    /// The machines whose engine or store may have changed.
+    fn machines(self) -> impl Iterator<Item = &'a Machine> {
+        self.only.into_iter().chain(self.world.machines.values().take_while(move |_| self.only.is_none()))
+    }
 }
 
 /// All invariant checkers, with their state.
@@ -78,13 +88,14 @@ impl Invariants {
         let seen = &world.seen[self.looked.saturating_sub(world.taken).min(world.seen.len())..];
         let facts = &world.facts[self.looked_facts.saturating_sub(world.facts_taken).min(world.facts.len())..];
         let is_quiet = self.steps == world.steps && seen.is_empty() && facts.is_empty();
+        let is_one_step = self.steps + 1 == world.steps && !seen.iter().any(|seen| matches!(seen, Seen::Act(_)));
         self.looked = world.taken + world.seen.len();
         self.looked_facts = world.facts_taken + world.facts.len();
         self.steps = world.steps;
         if is_quiet {
             return Ok(());
         }
-        let look = Look { world, facts, seen };
+        let look = Look { world, facts, seen, only: world.machines.get(&world.stepped).filter(|_| is_one_step) };
         self.one_host.check(look)?;
         self.same_state.check(look)?;
         quorum_first::check(look)?;

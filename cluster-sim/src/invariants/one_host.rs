@@ -15,22 +15,26 @@ const EVERY: Millis = Millis(200);
 pub struct OneHost {
     looked: u64,
     next_whole_look: Time,
+    /// There were more than [`FEW`] resources at the last check.
+    has_many: bool,
 }
 
 impl OneHost {
     pub(super) fn check(&mut self, look: Look<'_>) -> Result<(), Broken> {
         let world = look.world;
-        if self.looked == world.runs_changed {
+        let is_called = |fact: &Fact| matches!(fact, Fact::Called(_));
+        let can_wait = self.has_many && world.now < self.next_whole_look && !look.facts.iter().any(is_called);
+        if self.looked == world.runs_changed || can_wait {
             return Ok(());
         }
         let mut hosts: VecMap<Guid, NodeId> = VecMap::new();
         let groups = world.newest_state();
-        let called =
-            groups.filter(|state| state.resources.len() > FEW && world.now < self.next_whole_look).map(|state| {
-                let group =
-                    |fact: &Fact| if let Fact::Called(called) = fact { state.groups.get(&called.group) } else { None };
-                look.facts.iter().filter_map(group).flat_map(|group| &group.resources).collect::<Vec<_>>()
-            });
+        self.has_many = groups.is_some_and(|state| state.resources.len() > FEW);
+        let called = groups.filter(|_| self.has_many && world.now < self.next_whole_look).map(|state| {
+            let group =
+                |fact: &Fact| if let Fact::Called(called) = fact { state.groups.get(&called.group) } else { None };
+            look.facts.iter().filter_map(group).flat_map(|group| &group.resources).collect::<Vec<_>>()
+        });
         if called.is_none() {
             (self.looked, self.next_whole_look) = (world.runs_changed, world.now + EVERY);
         }

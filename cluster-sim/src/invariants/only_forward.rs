@@ -31,7 +31,7 @@ struct Life {
 
 impl OnlyForward {
     pub(super) fn check(&mut self, look: Look<'_>) -> Result<(), Broken> {
-        for machine in look.world.machines.values() {
+        for machine in look.machines() {
             self.check_store(machine)?;
             self.check_node(machine)?;
         }

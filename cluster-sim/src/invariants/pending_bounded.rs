@@ -27,31 +27,27 @@ impl PendingBounded {
             return Ok(());
         }
         self.next_look = world.now + EVERY;
+        let before = std::mem::take(&mut self.since);
         for machine in world.machines.values() {
             let engine = machine.engine.as_ref().filter(|e| machine.is_awake() && e.has_state());
             let engine = engine.filter(|e| e.is_quorate(machine.clock(world.now)));
             let state = engine.map(cluster_engine::Engine::state);
             let is_up =
                 |n: &cluster_engine::state::Node| n.state == NodeState::Up && n.incarnation == machine.incarnation;
-            let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else {
-                self.since.retain(|(node, _), _| *node != machine.id);
-                continue;
-            };
-            for resource in state.resources.values() {
-                let key = (machine.id, resource.id);
-                let is_owner = || state.groups.get(&resource.group).is_some_and(|g| g.owner == machine.id);
-                if !resource.state.has_call() || !is_owner() || world.hosted.contains(&resource.id) {
-                    self.since.remove(&key);
+            let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else { continue };
+            let own = state.groups.values().filter(|group| group.owner == machine.id);
+            for resource in own.flat_map(|group| state.resources_of(group.id)) {
+                if !resource.state.has_call() || world.hosted.contains(&resource.id) {
                     continue;
                 }
-                let entry = self.since.entry(key).or_insert((resource.generation, world.now));
-                if entry.0 != resource.generation {
-                    *entry = (resource.generation, world.now);
-                }
+                let key = (machine.id, resource.id);
+                let known = before.get(&key).filter(|(generation, _)| *generation == resource.generation);
+                let since = known.map_or(world.now, |(_, since)| *since);
+                self.since.insert(key, (resource.generation, since));
                 let of_type = || state.types.get(&cluster_api::names::fold(&resource.config.type_name));
                 let limit = resource.config.pending_timeout.or_else(|| of_type().map(|t| t.config.pending_timeout));
                 let limit = Millis(limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0);
-                let waited = world.now.since(entry.1);
+                let waited = world.now.since(since);
                 if waited > limit {
                     let text = format!(
                         "'{}' is {} on node {} for {} ms, more than {} ms",

@@ -9,7 +9,7 @@ use cluster_engine::state::{ClusterState, Resource};
 use cluster_engine::{Engine, Guid, Lineage, LogPlace, Millis, Subject, Time};
 
 use super::{Broken, Look};
-use crate::world::{Seen, World};
+use crate::world::Seen;
 
 /// Cluster time may be ahead of the world's by so much, and comes back to it when another node leads: clocks are off.
 const CLOCKS_OFF: Millis = Millis(6_000);
@@ -30,7 +30,7 @@ pub struct ThresholdKept {
 
 impl ThresholdKept {
     pub(super) fn check(&mut self, look: Look<'_>) -> Result<(), Broken> {
-        self.forget(look.world);
+        self.forget(look);
         for seen in look.seen {
             let Seen::Notice { node, notice } = seen else { continue };
             let (Some(place), Some(subject)) = (notice.place, &notice.subject) else { continue };
@@ -91,8 +91,8 @@ impl ThresholdKept {
 
     /// What the cluster has forgotten is forgotten here. Several things may have happened in one step, so a machine may
     /// remember new failures already; that it remembers none of the former ones so soon means that they were forgotten.
-    fn forget(&mut self, world: &World) {
-        for machine in world.machines.values() {
+    fn forget(&mut self, look: Look<'_>) {
+        for machine in look.machines() {
             let Some(state) = machine.engine.as_ref().filter(|e| e.has_state()).map(Engine::state) else { continue };
             let (applied, known) = self.known.entry(machine.id.0).or_default();
             if std::mem::replace(applied, state.applied) == state.applied {
@@ -105,7 +105,7 @@ impl ThresholdKept {
                 let known = known.get(&resource.id).map(|known| &known.failures);
                 let is_gone = known.is_some_and(|known| known.iter().all(|at| !resource.failures.contains(at)));
                 let soon = Millis(resource.config.restart_period.0 / SOON);
-                let is_soon = made.back().is_some_and(|last| world.now.since(*last) < soon);
+                let is_soon = made.back().is_some_and(|last| look.world.now.since(*last) < soon);
                 if resource.failures.is_empty() || (is_gone && is_soon) {
                     made.clear();
                 }

@@ -62,14 +62,14 @@ fn node_unrest(world: &World, state: &ClusterState, machine: &Machine) -> Option
         return Some(format!("{name} is behind"));
     }
     let node = state.nodes.get(&machine.id)?;
-    let is_cut = world.machines.keys().any(|other| !world.is_connected(machine.id, *other));
-    let comes = machine.is_awake() && machine.engine.as_ref().is_some_and(Engine::has_state) && !is_cut;
+    let is_cut = || world.machines.keys().any(|other| !world.is_connected(machine.id, *other));
+    let comes = || machine.is_awake() && machine.engine.as_ref().is_some_and(Engine::has_state) && !is_cut();
     let what = match node.state {
         NodeState::Up if node.leaving => "is leaving",
         NodeState::Up if !quorate => "does not answer and is not down yet",
         NodeState::Up if node.drain == DrainStatus::InProgress => "is being drained",
         NodeState::Down if !node.fenced => "is down and not fenced yet",
-        NodeState::Joining | NodeState::Down if quorate || comes => "has not joined yet",
+        NodeState::Joining | NodeState::Down if quorate || comes() => "has not joined yet",
         NodeState::Up | NodeState::Joining | NodeState::Down => return None,
     };
     Some(format!("{name} {what}"))

@@ -24,7 +24,7 @@ impl World {
         let Some(machine) = self.machines.get_mut(&id) else { return };
         let now = machine.clock(self.now);
         let Some(engine) = &mut machine.engine else { return };
-        self.steps += 1;
+        (self.steps, self.stepped) = (self.steps + 1, id);
         let effects = engine.step(now, event);
         let incarnation = machine.incarnation;
         self.note_leader(id);
