@@ -51,12 +51,12 @@ for word in "$@"; do
         ;;
     esac
 done
-# What is measured, by words in its name; everything without one. Most figures need a machine that has nothing else to do: the short
-# form has those that count the work of the processor.
+# What is measured, by words in its name; everything without one. Most ratios depend on the machine's disk and on its other work: the
+# short form has those that count the work of the processor, or compare Wolfden with itself.
 measured=()
 if ((!${#wanted[@]})); then
     wanted=("${STEPS[@]}")
-    [[ $is_long == yes ]] || measured=("failover simulated")
+    [[ $is_long == yes ]] || measured=("failover simulated" "write into a key")
 fi
 
 # Everything is built once, in the release profile.
