@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use cluster_engine::call::MonitorKey;
 use cluster_engine::state::ClusterState;
@@ -79,5 +80,5 @@ pub struct Peer {
     /// Where its API listens: `http://127.0.0.1:4711`.
     pub api_address: Option<String>,
     /// Its Resource Monitors and their processes.
-    pub monitors: BTreeMap<MonitorKey, u32>,
+    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
 }

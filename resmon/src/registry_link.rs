@@ -19,8 +19,9 @@ use crate::protocol::{FromMonitor, Refusal, RegistryAnswer, RegistryCall, Reques
 /// How long an answer may take.
 pub(crate) const ANSWER_LIMIT: Duration = Duration::from_secs(60);
 
-/// How many questions may wait at the same time; each holds a thread of a library.
-pub(crate) const MAX_WAITING: usize = 1_024;
+/// How many questions may wait at the same time; each holds a thread of a library. In a full monitor every resource may ask
+/// in an entry point and in a worker of its own.
+pub(crate) const MAX_WAITING: usize = 2 * crate::MAX_RESOURCES;
 
 /// Questions on their way, answers on their way back.
 #[derive(Debug)]

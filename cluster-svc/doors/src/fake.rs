@@ -45,6 +45,8 @@ struct Inner {
     stopped: bool,
     /// Changes are made, and nobody hears of it.
     loses_answers: bool,
+    /// Committed, and not applied here before somebody waits for it.
+    unapplied: Vec<Command>,
     log_path: PathBuf,
 }
 
@@ -69,7 +71,7 @@ impl Fake {
             busy: vec![0; 5],
         };
         let peers = (1..=3).map(|n| {
-            let monitors = BTreeMap::from([(MonitorKey::Shared, 2000 + n)]);
+            let monitors = Arc::new(BTreeMap::from([(MonitorKey::Shared, 2000 + n)]));
             (NodeId(n), Peer { process_id: Some(1000 + n), api_address: None, monitors })
         });
         let mut cluster = Fixture::default();
@@ -81,6 +83,7 @@ impl Fake {
             peers: peers.collect(),
             stopped: false,
             loses_answers: false,
+            unapplied: Vec::new(),
             log_path: PathBuf::from("/nonexistent/cluster.log"),
         };
         Arc::new(Fake {
@@ -120,6 +123,11 @@ impl Fake {
     /// A command that the test needs to work.
     pub fn must(&self, command: Command) {
         self.change(|inner| inner.cluster.must(command));
+    }
+
+    /// The same at another node: this one lags until it is asked to catch up.
+    pub fn must_elsewhere(&self, command: Command) {
+        self.lock().unapplied.push(command);
     }
 
     /// What stands behind the door now.
@@ -193,6 +201,8 @@ impl Backend for Fake {
     }
 
     fn catch_up(&self) -> Later<'_, bool> {
+        let unapplied = std::mem::take(&mut self.lock().unapplied);
+        unapplied.into_iter().for_each(|command| self.must(command));
         let is_quorate = self.lock().vantage.quorate;
         Box::pin(async move { is_quorate })
     }

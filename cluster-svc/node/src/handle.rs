@@ -5,6 +5,7 @@
 //! more than an object or two, request the whole state ([`NodeHandle::state`]), which is shared without copying, and
 //! read it elsewhere: heartbeats depend on the node's task.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -74,8 +75,8 @@ pub struct PeerFacts {
     pub process_id: u32,
     /// Where its REST API listens.
     pub api_address: String,
-    /// Its monitor processes.
-    pub monitors: Vec<(MonitorKey, u32)>,
+    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry for most resources.
+    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
     /// There is a connection to it now. Always true for the node itself.
     pub connected: bool,
 }

@@ -29,7 +29,7 @@ use super::wine::launch;
 use super::wine::world::{Ground, World};
 
 /// How many messages wait for a monitor. One that lets more pile up hangs, and is ended.
-const QUEUE_MESSAGES: usize = 4096;
+const QUEUE_MESSAGES: usize = 8 * resmon::MAX_RESOURCES;
 /// How many of them join the first in one write.
 const MESSAGES_PER_WRITE: usize = 64;
 /// How long a new monitor may take to connect.

@@ -2,6 +2,8 @@
 //!
 //! Lives in the node's task; everything here returns at once.
 
+mod homes;
+
 use std::sync::Arc;
 
 use clusreg::{Hive, VecMap};
@@ -14,6 +16,7 @@ use resmon::MAX_RESOURCES;
 use resmon::protocol::{LibraryVersion, RequestId, ToMonitor, TypeSpec};
 use tokio::sync::{mpsc, oneshot};
 
+use self::homes::Homes;
 use super::earlier::Life;
 use super::monitor_process::{Mailbox, MonitorProcess, MonitorSetting, Program};
 use super::node::{Input, TypeName};
@@ -36,8 +39,7 @@ pub(super) struct Monitors {
     life: Life,
     inbox: mpsc::Sender<Input>,
     running: VecMap<Host, Running>,
-    /// Where each open resource is.
-    homes: VecMap<Guid, Host>,
+    homes: Homes,
     /// In which version of its library each of them is open, unless its type is built in.
     versions: VecMap<Guid, LibraryVersion>,
     /// Why a resource is not open although it should be: Win32 code and words.
@@ -113,7 +115,7 @@ impl Monitors {
             life,
             inbox,
             running: VecMap::new(),
-            homes: VecMap::new(),
+            homes: Homes::default(),
             versions: VecMap::new(),
             refusals: VecMap::new(),
             windows,
@@ -157,9 +159,9 @@ impl Monitors {
                         return Err(Unserved::Refused(code, text));
                     }
                 };
-                host = place(&self.homes, resource, key, kind, MAX_RESOURCES);
-                self.homes.insert(resource, host);
-                self.changes += 1;
+                host = self.homes.place(resource, key, kind, MAX_RESOURCES);
+                // Resources that come by the thousand are listed with the next gossip, not each by itself.
+                self.changes += u64::from(self.homes.len() <= MAX_RESOURCES);
             }
             EntryPoint::Online => {
                 if let Some(spec) = self.services.misplaced(resource, host, hive, &self.windows) {
@@ -319,7 +321,8 @@ impl Monitors {
 
     fn ask(&mut self, key: Host, code: u32, asker: Asker, question: impl FnOnce(RequestId) -> ToMonitor) {
         let request = RequestId(self.next_request);
-        if self.controls.len() >= MAX_CONTROLS {
+        // The service asks once for each resource, and does not ask again.
+        if self.controls.len() >= MAX_CONTROLS && !matches!(asker, Asker::Service(_)) {
             let text = format!("{MAX_CONTROLS} control calls wait for an answer already; ask again in a moment");
             return asker.hear(Err(Refusal::new(code::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
         }
@@ -373,7 +376,7 @@ impl Monitors {
         let running = self.running.remove(&key)?;
         self.changes += 1;
         let resources: Vec<Guid> = self.homes.iter().filter(|(_, home)| **home == key).map(|(id, _)| *id).collect();
-        self.homes.retain(|_, home| *home != key);
+        resources.iter().for_each(|resource| self.homes.remove(resource));
         self.versions.retain(|resource, _| self.homes.contains_key(resource));
         self.services.monitor_ended(key);
         let (lost, kept) =
@@ -400,18 +403,11 @@ impl Monitors {
     /// The processes that run. One under Wine, and one beyond the first of a key, is told once per resource in it, as if each
     /// had a monitor of its own.
     pub(super) fn list(&self) -> Vec<(MonitorKey, u32)> {
-        let mut all = Vec::new();
-        for (host, running) in &self.running {
-            let process_id = running.process.process_id;
-            match (host.kind, host.part) {
-                (Kind::Native, 0) => all.push((host.key, process_id)),
-                (Kind::Native | Kind::Wine, _) => {
-                    let inside = self.homes.iter().filter(|(_, home)| *home == host);
-                    all.extend(inside.map(|(id, _)| (MonitorKey::Separate(*id), process_id)));
-                }
-            }
-        }
-        all
+        let is_first = |host: &Host| *host == Host::native(host.key);
+        let first = self.running.keys().filter(|host| is_first(host)).map(|host| (host.key, host));
+        let others = self.homes.iter().filter(|(_, host)| !is_first(host));
+        let all = first.chain(others.map(|(resource, host)| (MonitorKey::Separate(*resource), host)));
+        all.filter_map(|(key, host)| Some((key, self.process_id(*host)?))).collect()
     }
 
     /// The Windows world of this node is gone: a monitor of it that goes on by itself can do nothing right any more.
@@ -507,19 +503,6 @@ fn play_on(of: &mut TypeSpec, hive: &Hive) {
     }
 }
 
-/// The process in which a resource is opened: the first one of its key and kind that has room, or where it is already.
-fn place(homes: &VecMap<Guid, Host>, resource: Guid, key: MonitorKey, kind: Kind, most: usize) -> Host {
-    if let Some(home) = homes.get(&resource).filter(|home| home.key == key && home.kind == kind) {
-        return *home;
-    }
-    let mut inside: VecMap<u16, usize> = VecMap::new();
-    for home in homes.values().filter(|home| home.key == key && home.kind == kind) {
-        *inside.entry(home.part).or_default() += 1;
-    }
-    let part = (0..u16::MAX).find(|part| inside.get(part).is_none_or(|count| *count < most)).unwrap_or(u16::MAX);
-    Host { key, kind, part }
-}
-
 #[cfg(test)]
 mod tests {
     use clusreg::{Batch, FileTime, Value};
@@ -538,22 +521,5 @@ mod tests {
         };
         assert_eq!(library("File Server (simulated)"), "simulated.dll");
         assert_eq!(library("File Server"), "clusres.dll");
-    }
-
-    #[test]
-    fn a_full_monitor_is_followed_by_another_one() {
-        let mut homes = VecMap::new();
-        let mut open = |id: u128, key, kind| {
-            let host = place(&homes, Guid(id), key, kind, 2);
-            homes.insert(Guid(id), host);
-            host.part
-        };
-        let shared: Vec<u16> = (1..=5).map(|id| open(id, MonitorKey::Shared, Kind::Native)).collect();
-        assert_eq!(shared, [0, 0, 1, 1, 2]);
-        assert_eq!(open(6, MonitorKey::Core, Kind::Native), 0, "each key for itself");
-        assert_eq!(open(7, MonitorKey::Shared, Kind::Wine), 0, "each kind for itself");
-        assert_eq!(open(3, MonitorKey::Shared, Kind::Native), 1, "it stays where it is");
-        homes.remove(&Guid(2));
-        assert_eq!(place(&homes, Guid(8), MonitorKey::Shared, Kind::Native, 2).part, 0, "room is used again");
     }
 }

@@ -76,6 +76,7 @@ impl PeerTable {
         self.with(node, |entry| {
             let connected = entry.facts.connected;
             let Gossip { process_id, api_address, monitors, reached: _ } = gossip;
+            let monitors = Arc::new(monitors.into_iter().collect());
             let facts = PeerFacts { process_id, api_address, monitors, connected };
             let is_news = entry.facts != facts || !entry.is_known;
             entry.facts = facts;

@@ -30,6 +30,7 @@ use resapi_sys_mock::access::{self, FILE_HEADER, PROOF_HEADER, WORD_HEADER};
 
 use super::backend::{Backend, Later};
 use super::browser::{self, Links};
+use super::current;
 use super::refused::Refused;
 use cluster_node::token::Tokens;
 
@@ -94,6 +95,8 @@ pub fn readers(backend: Arc<dyn Backend>) -> Readers {
     Arc::new(move |mark| {
         let backend = Arc::clone(&backend);
         Box::pin(async move {
+            // It may have been made or revoked at another node a moment ago. Without quorum, what this node knows must do.
+            let _ = tokio::time::timeout(current::PATIENCE, backend.catch_up()).await;
             let Ok(look) = backend.look().await else { return false };
             let marks = look.state.hive.key(READERS_KEY);
             marks.is_some_and(|key| key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&mark)))

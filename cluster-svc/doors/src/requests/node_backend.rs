@@ -104,7 +104,7 @@ impl Backend for NodeHandle {
                 let peer = Peer {
                     process_id: (facts.process_id != 0).then_some(facts.process_id),
                     api_address: known(facts.api_address),
-                    monitors: facts.monitors.into_iter().collect(),
+                    monitors: facts.monitors,
                 };
                 (id, peer)
             })

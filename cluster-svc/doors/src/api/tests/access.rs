@@ -250,3 +250,19 @@ fn a_read_only_token_reads_and_changes_nothing_until_it_is_revoked() {
         while stream.chunk().await.expect("no error").is_some() {}
     });
 }
+
+#[test]
+fn a_node_that_lags_knows_which_read_only_tokens_were_made_and_revoked_elsewhere() {
+    use clusreg::{Batch, Value};
+    use cluster_engine::state::Command;
+    run(async {
+        let fake = Fake::new();
+        let server = Server::start(&fake).await;
+        let (reader, bearer) = (Stranger::of(&server), [("authorization", "Bearer wolfden-guest")]);
+        let batch = Batch::at("").create_key(READERS_KEY).set_value("guest", Value::sz(&mark("wolfden-guest")));
+        fake.must_elsewhere(Command::Registry { batch });
+        assert_eq!(reader.status("GET", "/api/v1/cluster", &bearer).await, 200);
+        fake.must_elsewhere(Command::Registry { batch: Batch::at(READERS_KEY).delete_value("guest") });
+        assert_eq!(reader.status("GET", "/api/v1/cluster", &bearer).await, 401);
+    });
+}
