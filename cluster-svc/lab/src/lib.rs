@@ -119,17 +119,21 @@ async fn until_told(options: LabOptions) -> Result<(), LabError> {
     if is_announced {
         discovery::write(lab.url());
     }
+    // Before the link: whoever sees it may kill a node at once.
+    let samples = match lab.bench.options.samples {
+        true => Some(samples::create(&lab.bench).await),
+        false => None,
+    };
     say!("Wolfden lab: {} at {}", lab.bench.names().join(", "), lab.url());
     say!("dashboard: {}", lab.dashboard());
     say!("directory: {}", lab.bench.directory.display());
     for line in lab.bench.troubles() {
         say!("{line}");
     }
-    if lab.bench.options.samples {
-        match samples::create(&lab.bench).await {
-            Ok(text) => say!("{text}"),
-            Err(error) => say!("the sample groups were not created: {error}"),
-        }
+    match samples {
+        Some(Ok(text)) => say!("{text}"),
+        Some(Err(error)) => say!("the sample groups were not created: {error}"),
+        None => {}
     }
     let foreign = &lab.bench.options.foreign;
     match foreign.serve(lab.url().trim_start_matches("http://"), &lab.token().clone().forever()) {

@@ -11,7 +11,8 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use cluster_engine::{NotDone, Refusal, code};
+use cluster_engine::{Level, NotDone, Refusal, code};
+use cluster_view::level_of_word;
 use serde_json::Value;
 
 use super::bench::Bench;
@@ -185,8 +186,9 @@ pub(super) async fn events(state: State<Arc<Bench>>, mut request: Request) -> Re
     let query = request.uri().query().unwrap_or_default().to_owned();
     let bench = Arc::clone(&state.0);
     let response = pass_on(state, request).await;
-    // A question about what followed a place in the log, or about one object or level, is not about the lab.
-    let is_known = |part: &str| part.is_empty() || part.starts_with("limit=") || part.starts_with("consistent=");
+    // A question about what followed a place in the log, or about one object, is not about the lab.
+    let is_known =
+        |part: &str| part.is_empty() || ["limit=", "consistent=", "level="].iter().any(|key| part.starts_with(key));
     if !response.status().is_success() || !query.split('&').all(is_known) {
         return response;
     }
@@ -199,20 +201,22 @@ pub(super) async fn events(state: State<Arc<Bench>>, mut request: Request) -> Re
     parts.headers.remove(header::CONTENT_LENGTH);
     let limit = query.split('&').find_map(|part| part.strip_prefix("limit=")?.parse::<usize>().ok());
     let limit = limit.unwrap_or(DEFAULT_EVENTS);
+    let least = query.split('&').find_map(|part| level_of_word(part.strip_prefix("level=")?));
     // Taken apart, a text takes several times as much.
-    match bulk::make(4 * bytes.len(), move || with_own(&bench, &bytes, limit)).await {
+    match bulk::make(4 * bytes.len(), move || with_own(&bench, &bytes, limit, least)).await {
         Ok(merged) => Response::from_parts(parts, Body::from(merged)),
         Err(busy) => Refused::from(busy).into_response(),
     }
 }
 
 /// The events of a node and of the lab in the order of their times.
-fn with_own(bench: &Bench, events: &[u8], limit: usize) -> Vec<u8> {
+fn with_own(bench: &Bench, events: &[u8], limit: usize, least: Option<Level>) -> Vec<u8> {
     let Ok(Value::Array(mut list)) = serde_json::from_slice(events) else { return events.to_vec() };
     // The whole history of a node that was started lately is shorter than the lab's; a part of a long one is not.
     let is_whole = list.len() < limit;
     let oldest = list.first().and_then(|first| first["Time"].as_str()).unwrap_or_default().to_owned();
     let own = bench.events(0).into_iter().filter(|(_, event)| is_whole || event.time >= oldest);
+    let own = own.filter(|(_, event)| level_of_word(&event.level) >= least);
     list.extend(own.filter_map(|(_, event)| serde_json::to_value(&*event).ok()));
     // Times are all of one form in UTC, so their text sorts as they do. Equal ones stay in order.
     list.sort_by(|a, b| a["Time"].as_str().cmp(&b["Time"].as_str()));

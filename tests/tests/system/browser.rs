@@ -162,5 +162,10 @@ fn a_page_hears_what_the_lab_has_done() {
     let answer = lab.send("GET", "/api/v1/events?limit=1000", None, &[("accept-encoding", "gzip")]);
     let killed = |event: &Value| event["Node"] == "lab" && event["Change"]["To"] == "stopped";
     assert!(answer.body.as_array().is_some_and(|events| events.iter().any(killed)), "{}", answer.text);
+    // `cluster events` asks for a level.
+    for (level, is_told) in [("information", true), ("error", false)] {
+        let events = lab.get(&format!("/events?consistent=false&level={level}"));
+        assert_eq!(events.as_array().is_some_and(|events| events.iter().any(killed)), is_told, "{events}");
+    }
     lab.end();
 }
