@@ -21,7 +21,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> Result<Vec<PathBuf>, Strin
     let products = crate::windows::target_directory(root).join("quick");
     let mut build = cargo();
     build.current_dir(root).args(["build", "--profile", "quick", "--bin", "cluster"]);
-    eprintln!("    Building the cluster service and its dashboard; the first time, this takes about three minutes");
+    eprintln!("    Building the cluster service and its dashboard; the first time, this takes two to three minutes");
     let status = build.env(simulator::LATER, simulator::file(root)).status();
     if !status.map_err(|error| format!("cargo: {error}"))?.success() {
         return Err("cargo build failed; see above".to_owned());
