@@ -17,6 +17,8 @@
 //! state: owners, states, history.
 
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod check;
 mod describe;

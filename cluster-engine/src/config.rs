@@ -2,7 +2,7 @@
 
 use crate::replica::{Sabotage, VoterId};
 use crate::state::FunctionalLevel;
-use crate::{Lineage, NodeId};
+use crate::{Lineage, NodeId, Siblings};
 
 /// Who this engine is.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,6 +31,17 @@ pub struct EngineConfig {
     /// Rules deliberately disabled to test the simulator.
     #[doc(hidden)]
     pub sabotage: EngineSabotage,
+}
+
+/// How an engine applies committed entries.
+#[derive(Clone, Debug)]
+pub enum ApplyMode {
+    /// By itself, with an [`Effect::Updated`](crate::Effect::Updated) for each command. The service runs so.
+    Normal,
+    /// As `Normal`, and the state after each entry or snapshot is emitted as [`Effect::Applied`](crate::Effect::Applied).
+    Traced,
+    /// Reuses the result of another engine in this process that has applied the entry. Commands yield no updates.
+    Shared(Siblings),
 }
 
 /// Each switch disables one rule, to prove that the simulator detects the violation.
@@ -63,4 +74,8 @@ pub struct EngineSabotage {
     pub trust_every_clock: bool,
     /// Rolled-back stores are trusted.
     pub believe_everybody: bool,
+    /// After the entry at this index, node 2 has a different cluster time, until the next entry overwrites it.
+    pub diverge_at: Option<u64>,
+    /// After the entry at this index, the typed configuration of every node differs from the registry.
+    pub stale_cache_at: Option<u64>,
 }

@@ -227,6 +227,8 @@ pub enum Effect {
     Notice(Arc<Notice>),
     /// A command was applied: inform resource libraries and notification ports. Precedes the calls that it causes.
     Updated(Arc<Update>),
+    /// The state after an entry or a snapshot; only with [`ApplyMode::Traced`](crate::ApplyMode::Traced).
+    Applied(Arc<ClusterState>),
     /// The service is stopping because of a fault. The process must exit with an error so that its supervisor restarts
     /// it. [`Effect::Stopped`] follows.
     Unwell(String),

@@ -31,6 +31,8 @@
 //! | `images` | snapshots, for the store and for new nodes |
 
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod arbiter;
 mod arbitration;
@@ -70,7 +72,7 @@ mod witness;
 pub use clients::CLIENT_TIMEOUT;
 pub use cluster_api::codes::win32 as code;
 pub use cluster_api::{Guid, Level, Millis, NodeId, NotDone, Refusal, Time};
-pub use config::{EngineConfig, EngineSabotage};
+pub use config::{ApplyMode, EngineConfig, EngineSabotage};
 pub use engine::Engine;
 pub use event::{Effect, Event, PeerBody, PeerMessage, Speaker};
 pub use id::{Lineage, RequestId};

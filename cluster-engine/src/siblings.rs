@@ -1,8 +1,8 @@
-//! Replicas in one process share states: one applies an entry and the others reuse the result. Only the simulator runs
-//! several replicas per process, and would otherwise spend most of its time and memory on identical copies.
+//! Replicas in one process share states: one applies an entry and the others reuse the result. Sweeps, large simulated
+//! clusters and the dashboard would otherwise spend most of their time and memory on identical copies.
 //!
-//! This is sound because the state machine is deterministic. It is still verified: in small clusters each replica
-//! applies every [`CHECKED`]th entry itself, and continues with the shared state only if its own is equal.
+//! This assumes that the state machine is deterministic, and cannot show it. Storms and scenarios, which do, run with
+//! [`ApplyMode::Traced`](crate::ApplyMode::Traced) instead.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,10 +13,6 @@ use clusreg::VecMap;
 use crate::replica::Payload;
 use crate::state::{Applied, ClusterState};
 
-/// At the multiples of this index nobody relies on another one's result.
-const CHECKED: u64 = 64;
-/// A cluster with more resources is not small.
-const SMALL: usize = 100;
 /// Results are kept for those who are so many entries behind.
 const KEPT: u64 = 32;
 
@@ -53,14 +49,13 @@ impl Siblings {
         let mut known = self.known();
         let steps = known.steps.entry(index).or_default();
         let is_same = |step: &&Step| Arc::ptr_eq(&step.before, state) && step.payload == payload;
-        let is_checked = index.is_multiple_of(CHECKED) && state.resources.len() <= SMALL;
-        if let Some(step) = steps.iter().find(is_same).filter(|_| !is_checked) {
+        if let Some(step) = steps.iter().find(is_same) {
             *state = Arc::clone(&step.after);
             return Some(Arc::clone(&step.applied));
         }
         let mut after = ClusterState::clone(state);
         let applied = Arc::new(after.advance(index, &payload, false)?);
-        if let Some(step) = steps.iter().find(|step| step.after.is_equal_to(&after)) {
+        if let Some(step) = steps.iter().find(|step| *step.after == after) {
             *state = Arc::clone(&step.after);
             return Some(applied);
         }
@@ -79,7 +74,7 @@ impl Siblings {
             return Some(Arc::clone(state));
         }
         let state = read()?;
-        let alike = known.steps.get(&state.applied).into_iter().flatten().find(|step| step.after.is_equal_to(&state));
+        let alike = known.steps.get(&state.applied).into_iter().flatten().find(|step| *step.after == state);
         let state = alike.map_or_else(|| Arc::new(state), |step| Arc::clone(&step.after));
         known.image = Some((data.clone(), Arc::clone(&state)));
         Some(state)

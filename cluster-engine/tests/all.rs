@@ -8,6 +8,7 @@ mod quorum_survival;
 mod quorum_votes;
 mod reference_tables;
 mod replica_life;
+mod replica_net;
 mod replica_rules;
 mod replica_seeds;
 mod replica_wire;

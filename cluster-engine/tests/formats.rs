@@ -84,7 +84,7 @@ fn as_written(line: &str) -> String {
 }
 
 fn file(level: FunctionalLevel) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("formats/level-{level}.txt"))
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/formats/level-{level}.txt"))
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! The life of a cluster of replicas: elections, hand-over, newcomers, restarts, snapshots, reads, changes that are
 //! refused, and force quorum.
 
+use crate::replica_net::Net;
 use cluster_engine::replica::{
     EntryBody, MAX_PROPOSAL_BYTES, Out, Payload, Refused, Replica, ReplicaConfig, StoreFault, Stored, VoterChange,
     VoterId, Voters, Write,
 };
-use replica_net::Net;
 
 const A: VoterId = VoterId(1);
 const B: VoterId = VoterId(2);

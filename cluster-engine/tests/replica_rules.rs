@@ -1,10 +1,10 @@
 //! The nine rules of docs/raft.md (and one more), each in a scene of its own.
 
+use crate::replica_net::Net;
 use cluster_engine::replica::{
     EntryBody, LogEntry, MAX_HELD_MESSAGES, MAX_UNPERSISTED, MessageKind, Out, Payload, RaftMessage, Refused, Rejected,
     Replica, ReplicaConfig, Sabotage, Stored, VoterChange, VoterId, Voters, Write,
 };
-use replica_net::Net;
 
 const A: VoterId = VoterId(1);
 const B: VoterId = VoterId(2);

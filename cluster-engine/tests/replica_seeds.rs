@@ -1,14 +1,14 @@
 //! Hundreds of seeded storms: no two leaders in a term, one history, nothing acknowledged is lost, no stale read, and
 //! everything settles when the faults end. Then the same with one rule taken out at a time: the storms must notice.
 
+use crate::replica_net::weather;
 use cluster_engine::replica::Sabotage;
-use replica_net::weather;
 
-/// WOLFDEN_SEEDS=n runs n seeds instead (in a release build thousands are fine).
-const QUICK_SEEDS: u64 = 540;
+/// `WOLFDEN_SEEDS=n` runs n seeds instead.
+const SEEDS: u64 = 600;
 
 fn seeds() -> u64 {
-    std::env::var("WOLFDEN_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(QUICK_SEEDS)
+    std::env::var("WOLFDEN_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(SEEDS)
 }
 
 /// Runs the seeds on two threads.

@@ -8,7 +8,7 @@ use cluster_engine::replica::{
     SnapshotImage, StoreFault, Stored, VoterChange, VoterId, Voters, VotersFault, Write,
 };
 
-use replica_net::Dice;
+use crate::replica_net::Dice;
 
 const A: VoterId = VoterId(1);
 const B: VoterId = VoterId(2);

@@ -13,6 +13,7 @@ use cluster_engine::state::{Command, Object};
 use cluster_engine::{Guid, Millis, NodeId};
 use serde::Serialize;
 
+use crate::Replicas;
 use crate::dice::Dice;
 use crate::storm::{self, Kind, Settings};
 use crate::world::{Seen, Weather, World};
@@ -165,7 +166,7 @@ fn one(plan: &Plan, model: Model, seed: u64, score: &mut Score) -> Result<(), St
         skew: false,
         ..Settings::of(seed, Kind::Any)
     };
-    let mut world = storm::cluster(&settings).map_err(|broken| broken.what)?;
+    let mut world = storm::cluster(&settings, Replicas::Shared).map_err(|broken| broken.what)?;
     // The intervals of a real cluster, and nobody is kept out.
     let values = [("SameSubnetDelay", 1_000), ("SameSubnetThreshold", 10), ("QuarantineThreshold", 0)];
     let values = values.iter().map(|(name, value)| ((*name).to_owned(), Some(Value::dword(*value)))).collect();

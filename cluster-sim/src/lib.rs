@@ -5,6 +5,8 @@
 //! settles.
 
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod availability;
 pub mod device;
@@ -21,4 +23,4 @@ pub mod world;
 
 pub use sabotage::Sabotage;
 pub use storm::{Outcome, Settings};
-pub use world::World;
+pub use world::{Replicas, World};

@@ -31,6 +31,8 @@ pub struct Sabotage {
     pub replies_lost: bool,
     /// Clients are answered twice.
     pub replies_twice: bool,
+    /// The last delta of each update is lost.
+    pub deltas_lost: bool,
     /// Clocks run three times as fast as the world.
     pub clocks_race: bool,
     /// A service that sleeps until its next deadline is not woken.

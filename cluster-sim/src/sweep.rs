@@ -11,6 +11,7 @@ use cluster_engine::state::{ClusterState, NodeState, limits};
 use cluster_engine::{Guid, Millis, NodeId, Time};
 use serde::Serialize;
 
+use crate::Replicas;
 use crate::scenario::script::StepKind;
 use crate::scenario::{self, Failure, Simulated};
 use crate::world::World;
@@ -207,7 +208,7 @@ pub fn state_of_scenario(text: &str) -> Result<ClusterState, Vec<Failure>> {
     let mut script = scenario::read(text)?;
     let end = script.steps.iter().position(|step| step.kind == StepKind::Begin).map_or(script.steps.len(), |at| at + 1);
     script.steps.truncate(end);
-    let mut stage = Simulated::default();
+    let mut stage = Simulated::new(Replicas::Shared);
     let failures = scenario::play(&script, &mut stage);
     if !failures.is_empty() {
         return Err(failures);

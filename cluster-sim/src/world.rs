@@ -20,7 +20,7 @@ use cluster_engine::call::Status;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::Stored;
 use cluster_engine::state::{Answer, ClusterState, Command, FormSpec, FormType, characteristics};
-use cluster_engine::{Engine, Event, Guid, Millis, NodeId, NotDone, Notice, Siblings, Time};
+use cluster_engine::{ApplyMode, Engine, Event, Guid, Millis, NodeId, NotDone, Notice, Siblings, Time};
 
 use self::agenda::Agenda;
 use self::facts::Fact;
@@ -54,6 +54,18 @@ pub struct Weather {
 impl Weather {
     /// A quiet local network and a good disk.
     pub const CALM: Weather = Weather { loss: 0, duplication: 0, delay_min: 1, delay_max: 1, disk_min: 1, disk_max: 1 };
+}
+
+/// Whether simulated nodes compute their states independently. The course of a simulation is the same either way.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Replicas {
+    /// Every node applies every entry itself and produces updates, as a real one does. After each entry the states are
+    /// validated and compared.
+    #[default]
+    Independent,
+    /// One node applies an entry and the others reuse the result. For experiments and large clusters: it is faster, but
+    /// finds no nondeterminism, corrupt state or missing notification in the engine.
+    Shared,
 }
 
 /// Something that the outside can see, in order: for traces, golden logs and checks.
@@ -117,8 +129,7 @@ pub struct World {
     pub one_by_one: bool,
     /// Rules disabled to test the simulator.
     pub sabotage: Sabotage,
-    /// What the engines know of each other's states.
-    siblings: Siblings,
+    apply_mode: ApplyMode,
     seed: u64,
     dice: Dice,
     /// Of their own, so that quorum devices do not change the throws of wires and disks.
@@ -155,7 +166,7 @@ fn type_row(name: &str) -> FormType {
 pub const HEARTBEAT: [(&str, u32); 2] = [("SameSubnetDelay", 250), ("SameSubnetThreshold", 4)];
 
 impl World {
-    fn empty(seed: u64, sabotage: Sabotage) -> World {
+    fn empty(seed: u64, sabotage: Sabotage, apply_mode: ApplyMode) -> World {
         World {
             now: START,
             machines: VecMap::new(),
@@ -180,7 +191,7 @@ impl World {
             has_begun: false,
             one_by_one: false,
             sabotage,
-            siblings: Siblings::default(),
+            apply_mode,
             seed,
             dice: Dice::new(seed),
             device_dice: Dice::new(seed ^ 0xD15C),
@@ -201,13 +212,17 @@ impl World {
     /// A cluster of one node, `n1`, that has just formed.
     #[must_use]
     pub fn form(seed: u64, sabotage: impl Into<Sabotage>) -> World {
-        World::form_wired(seed, sabotage, 1)
+        World::form_wired(seed, sabotage, 1, Replicas::Independent)
     }
 
     /// The same, with this many networks connecting all machines.
     #[must_use]
-    pub fn form_wired(seed: u64, sabotage: impl Into<Sabotage>, networks: u32) -> World {
-        let mut world = World::empty(seed, sabotage.into());
+    pub fn form_wired(seed: u64, sabotage: impl Into<Sabotage>, networks: u32, replicas: Replicas) -> World {
+        let apply_mode = match replicas {
+            Replicas::Independent => ApplyMode::Traced,
+            Replicas::Shared => ApplyMode::Shared(Siblings::default()),
+        };
+        let mut world = World::empty(seed, sabotage.into(), apply_mode);
         world.networks = networks;
         let spec = FormSpec {
             cluster_name: "WOLFDEN".to_owned(),
@@ -227,6 +242,12 @@ impl World {
         world.machines.insert(id, machine);
         world.start(id);
         world
+    }
+
+    /// Whether its nodes run as [`Replicas::Shared`].
+    #[must_use]
+    pub fn shares_state(&self) -> bool {
+        matches!(self.apply_mode, ApplyMode::Shared(_))
     }
 
     /// A new id for a group or resource; counts up, so that logs are readable.

@@ -3,6 +3,7 @@
 use cluster_engine::quorum::{HYBRID_SIZE, Model, Witness};
 use cluster_engine::state::{ClusterState, Command};
 use cluster_engine::{Guid, Millis, NodeId};
+use cluster_sim::Replicas;
 use cluster_sim::invariants::heals;
 use cluster_sim::storm::{self, FIRST_ID, Kind, Settings};
 use cluster_sim::world::{Weather, World};
@@ -18,7 +19,7 @@ fn disk_only(seed: u64) -> World {
         skew: false,
         ..Settings::of(seed, Kind::Disk)
     };
-    storm::cluster(&settings).expect("quiet weather")
+    storm::cluster(&settings, Replicas::Independent).expect("quiet weather")
 }
 
 fn model(state: &ClusterState) -> Model {

@@ -2,6 +2,7 @@
 
 use cluster_engine::state::{Command, Object};
 use cluster_engine::{EngineSabotage, Millis, NodeId};
+use cluster_sim::Replicas;
 use cluster_sim::Sabotage;
 use cluster_sim::invariants::heals;
 use cluster_sim::storm::{self, Kind, Settings};
@@ -39,7 +40,7 @@ fn a_thawed_host_vouches(sabotage: EngineSabotage) -> bool {
         skew: false,
         ..Settings::of(3, Kind::Disk)
     };
-    let mut world = storm::cluster(&settings).expect("quiet weather");
+    let mut world = storm::cluster(&settings, Replicas::Independent).expect("quiet weather");
     // A lease of 30 s.
     let threshold = clusreg::Value::dword(120);
     let values = vec![("SameSubnetThreshold".to_owned(), Some(threshold))];
@@ -87,7 +88,7 @@ fn without_the_check_it_would() {
 fn a_client_of_a_node_that_is_cut_off_waits_for_request_reply_timeout_and_20_seconds_at_most() {
     for (seconds, expected) in [(5, 5), (60, 20)] {
         let settings = Settings { nodes: 3, weather: Weather::CALM, skew: false, ..Settings::of(3, Kind::Losing) };
-        let mut world = storm::cluster(&settings).expect("quiet weather");
+        let mut world = storm::cluster(&settings, Replicas::Independent).expect("quiet weather");
         let values = vec![("RequestReplyTimeout".to_owned(), Some(clusreg::Value::dword(seconds)))];
         let change = Command::SetProperties { object: Object::Cluster, values };
         world.ask(change.clone()).expect("a value in range");

@@ -66,7 +66,10 @@ table! {
     trust_every_clock: engine(|e| e.trust_every_clock = true), Clocks 2, ["heals"];
     voters_without_turns: engine(|e| e.replica = replica::Sabotage { no_turns: true, ..Default::default() }),
         Losing 0, ["majority_keeps"];
+    apply_that_differs_on_one_node_for_one_entry: engine(|e| e.diverge_at = Some(40)), Nodes 0, ["same_state"];
+    cache_that_differs_from_the_registry: engine(|e| e.stale_cache_at = Some(40)), Nodes 0, ["valid_state"];
     // The world below it.
+    deltas_that_are_lost: world(|w| w.deltas_lost = true), Nodes 0, ["changes_notified"];
     a_disk_that_lies: world(|w| w.persisted_before_durable = true), Dying 49,
         ["acknowledged_is_kept", "same_state", "one_quorum", "only_forward"];
     a_store_that_goes_back: world(|w| w.store_goes_back = true), Dying 0, ["only_forward"];

@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use cluster_engine::EngineSabotage;
+use cluster_sim::Replicas;
 use cluster_sim::scenario::{self, Simulated, Verdict, golden};
 
 fn folder() -> PathBuf {
@@ -58,9 +59,7 @@ fn every_scenario_goes_as_it_says() {
     let files = files();
     let wrong: Vec<String> = files.iter().filter_map(|f| check(f, update)).collect();
     assert!(wrong.is_empty(), "{} of {} scenarios:\n\n{}", wrong.len(), files.len(), wrong.join("\n"));
-    if std::env::var("SCENARIO").is_err() {
-        assert!(files.len() >= 30, "only {} scenarios were found", files.len());
-    }
+    assert!(!files.is_empty(), "no scenario was found");
 }
 
 /// What is said of a script that cannot be understood: line and text of the first failure.
@@ -224,4 +223,30 @@ fn the_promises_are_checked_while_a_story_is_played() {
     let sabotaged = scenario::play(&script, &mut Simulated::sabotaged(sabotage));
     assert_eq!(sabotaged.len(), 1, "{sabotaged:?}");
     assert!(sabotaged[0].text.contains("the promise one_host was broken"), "{}", sabotaged[0]);
+}
+
+/// Sweeps and the dashboard rely on this.
+#[test]
+fn sharing_states_does_not_change_the_log() {
+    for file in files() {
+        let text = fs::read_to_string(&file).expect("a scenario");
+        let script = scenario::read(&text).expect("it parses");
+        let mut shared = Simulated::new(Replicas::Shared);
+        let failures = scenario::play(&script, &mut shared);
+        let log = scenario::Report::of(failures, &shared).log;
+        let Some(expected) = golden::split(&text).1 else { continue };
+        assert_eq!(golden::difference(&expected, &log), None, "{}", file.display());
+    }
+}
+
+#[test]
+fn a_scenario_fails_when_one_node_applies_one_entry_differently() {
+    let script =
+        scenario::read("nodes 3\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\n").expect("it parses");
+    let mut honest = Simulated::default();
+    assert_eq!(scenario::play(&script, &mut honest), []);
+    let last = honest.cluster_state().expect("a cluster").applied;
+    let sabotage = EngineSabotage { diverge_at: Some(last - 1), ..EngineSabotage::default() };
+    let failures = scenario::play(&script, &mut Simulated::sabotaged(sabotage));
+    assert!(failures.iter().any(|failure| failure.text.contains("same_state")), "{failures:?}");
 }

@@ -9,15 +9,16 @@ fn number(name: &str, ordinary: u64) -> u64 {
     std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(ordinary)
 }
 
-/// Seeds of a kind that anybody runs who runs the tests.
-const SEEDS: u64 = 30;
+/// Seeds of each kind.
+const SEEDS: u64 = 600;
 
 fn check(kind: Kind) {
     let (first, count) = (number("WOLFDEN_FIRST_SEED", 0), number("WOLFDEN_SEEDS", SEEDS));
     let mut bad = Vec::new();
     let mut acknowledged = 0;
     for seed in first..first + count {
-        let (outcome, _) = storm::run(Settings::of(seed, kind), Sabotage::default(), false);
+        let run = std::panic::catch_unwind(|| storm::run(Settings::of(seed, kind), Sabotage::default(), false));
+        let Ok((outcome, _)) = run else { panic!("the panic above: cluster sim --seed {seed} --kind {kind}") };
         acknowledged += outcome.acknowledged;
         if let Some(broken) = &outcome.broken {
             bad.push(format!("{}: {}: {}", outcome.replay(), broken.invariant, broken.what));

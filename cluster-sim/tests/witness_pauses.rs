@@ -4,6 +4,7 @@ use clusreg::Value;
 use cluster_engine::quorum::Model;
 use cluster_engine::state::{Command, Object};
 use cluster_engine::{ArbitrationStep, Millis, Time};
+use cluster_sim::Replicas;
 use cluster_sim::storm::{self, FIRST_ID, Kind, Settings};
 use cluster_sim::world::{Seen, Weather};
 
@@ -20,7 +21,7 @@ fn pauses_grow_up_to_the_interval() {
         skew: false,
         ..Settings::of(1, Kind::Takeover)
     };
-    let mut world = storm::cluster(&settings).expect("quiet weather");
+    let mut world = storm::cluster(&settings, Replicas::Independent).expect("quiet weather");
     // Heartbeats are slow, so that half an hour is soon over.
     let values = [("WitnessRestartInterval", 5), ("SameSubnetDelay", 2_000), ("SameSubnetThreshold", 20)];
     let values = values.map(|(name, value)| (name.to_owned(), Some(Value::dword(value)))).to_vec();

@@ -52,7 +52,7 @@ fn hello() -> &'static Path {
 
 /// Builds the library of a package.
 fn built(package: &str) -> PathBuf {
-    // test.sh has built everything together. For one package alone cargo would choose other features, and compile it twice.
+    // `cargo xtask ci` has built everything together. For one package alone cargo would choose other features, and compile it twice.
     if let Some(folder) = std::env::var_os("WOLFDEN_BUILT") {
         return Path::new(&folder).join(format!(
             "lib{}.{}",

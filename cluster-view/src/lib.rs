@@ -4,6 +4,8 @@
 //! consistent picture. The `cluster` command parses responses with the same types. Pure: the Cluster service, the
 //! command line and a simulator show a cluster identically.
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod change;
 mod cluster;

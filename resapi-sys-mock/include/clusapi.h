@@ -1,7 +1,7 @@
 /* The cluster API for C and C++: source compatible with <clusapi.h> of the Windows SDK.
  *
  * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. Most of it is made from
- * docs/reference/data/header-constants.csv by `cargo xtask tables`; tests/headers compares all of it with the published
+ * docs/reference/data/header-constants.csv by `cargo xtask codegen`; tests/headers compares all of it with the published
  * bindings of the SDK, by every compiler. What the SDK has for one version of Windows and not for another is always there. */
 #ifndef _CLUSTER_API_
 #define _CLUSTER_API_

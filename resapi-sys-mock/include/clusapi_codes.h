@@ -1,5 +1,5 @@
 /* Control codes of every object.
- * Made from docs/reference/data/control-codes.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/control-codes.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_CODES_H
 #define WOLFDEN_CLUSAPI_CODES_H
 

@@ -1,5 +1,5 @@
 /* Enumerations of the cluster API.
- * Made from docs/reference/data/header-constants.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_ENUMS_H
 #define WOLFDEN_CLUSAPI_ENUMS_H
 

@@ -1,6 +1,6 @@
 /* The error numbers that a resource DLL or a program of the cluster API meets.
  * On Windows <winerror.h> of the SDK has the same names.
- * Made from docs/reference/data/errors.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/errors.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_ERRORS_H
 #define WOLFDEN_CLUSAPI_ERRORS_H
 

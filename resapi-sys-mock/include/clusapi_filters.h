@@ -1,5 +1,5 @@
 /* What notification ports tell: filters and object types.
- * Made from docs/reference/data/header-constants.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_FILTERS_H
 #define WOLFDEN_CLUSAPI_FILTERS_H
 

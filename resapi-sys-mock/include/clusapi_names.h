@@ -1,5 +1,5 @@
 /* Names of keys, values, properties and resource types in the cluster registry.
- * Made from docs/reference/data/header-constants.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_NAMES_H
 #define WOLFDEN_CLUSAPI_NAMES_H
 

@@ -1,5 +1,5 @@
 /* Numbers of the cluster API without a type of their own.
- * Made from docs/reference/data/header-constants.csv by `cargo xtask tables`. */
+ * Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`. */
 #ifndef WOLFDEN_CLUSAPI_NUMBERS_H
 #define WOLFDEN_CLUSAPI_NUMBERS_H
 

@@ -18,6 +18,7 @@
 //!
 //! The header files for C authors are in `include/`; the tests check them, this crate and the published bindings of the
 //! real headers against each other.
+#![allow(unsafe_code, reason = "this is the C ABI")]
 
 pub mod abi;
 #[cfg(feature = "rpc")]

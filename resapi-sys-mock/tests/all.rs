@@ -1,4 +1,5 @@
 //! The tests from outside, as one program: the whole is linked once.
+#![allow(unsafe_code, reason = "these tests call the C ABI")]
 
 mod cluster_layout;
 mod codes;

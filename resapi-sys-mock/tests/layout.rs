@@ -100,14 +100,15 @@ fn tables_state_their_version() {
 
 /// Numbers here and in the bindings, by name.
 macro_rules! check_numbers {
-    ($($name:ident)*) => {$(
-        assert_eq!(abi::$name as i64 as u32, real::$name as i64 as u32, stringify!($name));
-    )*};
+    ($($name:ident)*) => {{
+        $(assert_eq!(abi::$name as i64 as u32, real::$name as i64 as u32, stringify!($name));)*
+        [$(stringify!($name)),*]
+    }};
 }
 
 #[test]
 fn numbers_are_those_of_the_real_headers() {
-    check_numbers! {
+    let compared = check_numbers! {
         CLRES_VERSION_V1_00 CLRES_VERSION_V2_00 CLRES_VERSION_V3_00 CLRES_VERSION_V4_00
         ClusterResourceStateUnknown ClusterResourceInherited ClusterResourceInitializing ClusterResourceOnline
         ClusterResourceOffline ClusterResourceFailed ClusterResourcePending ClusterResourceOnlinePending
@@ -146,11 +147,10 @@ fn numbers_are_those_of_the_real_headers() {
         RmonOfflineResource RmonShutdownResource RmonDeletingResource RmonIsAlivePoll RmonLooksAlivePoll
         RmonArbitrateResource RmonReleaseResource RmonResourceControl RmonResourceTypeControl
         RmonTerminateResource RmonDeadlocked
-    }
+    };
     // Every number of the tables is in the list above: a new one without a check fails here.
-    let source = include_str!("layout.rs");
     for (name, _) in HEADER_TABLES.into_iter().chain([MONITOR_STATES]).flatten() {
-        assert!(source.split_whitespace().any(|word| word == *name), "{name} is not compared with the bindings");
+        assert!(compared.contains(name), "{name} is not compared with the bindings");
     }
 }
 

@@ -35,7 +35,7 @@
 //! [`FailureNotice`] and [`RegistryKey`], which a resource is given in `open`; [`Progress`] and [`Failure`] for
 //! `online` and `offline`; [`testing`] for unit tests without a cluster. The layer between the trait and the C ABI is
 //! one module, and the only one with unsafe code.
-#![deny(unsafe_code)]
+#![warn(missing_docs)]
 
 #[doc(hidden)]
 pub mod clock;

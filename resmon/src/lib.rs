@@ -12,7 +12,6 @@
 //! Inside: `instance_state`, `poller`, `lease`, `watchdog`, `controls` and `timetable` are clock-free logic;
 //! `instance`, `monitor`, `connection`, `scheduler` and `outbox` have the threads; `dll` is the boundary to foreign
 //! code.
-#![deny(unsafe_code)]
 
 use std::ffi::OsString;
 use std::net::SocketAddr;

@@ -26,6 +26,7 @@ const UNAVAILABLE: u32 = 1722;
 /// A call of an entry point.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Called {
+    /// The name of the node whose monitor made the call.
     pub node: String,
     /// The entry point, e.g. `Online`.
     pub entry: &'static str,

@@ -62,6 +62,7 @@
 //! Types in C, C++ and other languages: [`Cluster::with_library`], or a [story] and the program `wolfden-test`.
 //!
 //! Calls of `ClusterReg*` through the host table work. Programs and libraries that use `libclusapi` need a real cluster.
+#![warn(missing_docs)]
 #![forbid(unsafe_code)]
 
 mod backstage;
@@ -78,13 +79,21 @@ pub use setting::Setting;
 /// An entry point of a resource type, for [`Cluster::fault`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryPoint {
+    /// Creates the instance, on every possible owner.
     Open,
+    /// Destroys the instance.
     Close,
+    /// Starts the resource on its owner.
     Online,
+    /// Stops it gracefully.
     Offline,
+    /// Stops it at once; may overlap any other call.
     Terminate,
+    /// The quick health check, every `LooksAlivePollInterval`.
     LooksAlive,
+    /// The thorough health check, every `IsAlivePollInterval` and after a failed `LooksAlive`.
     IsAlive,
+    /// Handles a control code, such as reading or setting properties.
     ResourceControl,
 }
 

@@ -2,10 +2,15 @@
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::process::Command;
 use std::time::Duration;
 
 use msrpc::ndr::{Garbage, Get, Put, Reader, Writer};
 use msrpc::pdu::fault;
+
+use crate::ground::Ground;
+use crate::lab::Lab;
+use crate::programs;
 
 /// How long an answer may take.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -168,5 +173,29 @@ fn carry(mut client: &TcpStream, mut cluster: &TcpStream, mut trick: Trick) -> s
             }
         }
         cluster.write_all(&pdu)?;
+    }
+}
+
+/// Starts `cluster demo` with these arguments, and returns it with the address of its MS-CMRP endpoint.
+///
+/// # Panics
+/// If it prints no such address.
+#[must_use]
+pub fn demo(ground: &Ground, words: &[&str]) -> (Lab, SocketAddr) {
+    let mut command = Command::new(programs::cluster());
+    command.args(["demo", "--port=0"]).args(words).arg("--dir").arg(ground.lab_dir());
+    let lab = Lab::start(ground, command);
+    let line = lab.told().iter().find_map(|line| line.strip_prefix("foreign clients at "));
+    let address = line.and_then(|line| line.split_once(": ")?.0.parse().ok());
+    let address = address.unwrap_or_else(|| panic!("no address in {:?}", lab.told()));
+    (lab, address)
+}
+
+/// A string as a parameter.
+pub struct Text(pub &'static str);
+
+impl Put for Text {
+    fn put(&self, to: &mut Writer) {
+        self.0.put(to);
     }
 }

@@ -14,6 +14,8 @@
 //! | `stranger` | another user of this computer |
 //! | `visitor` | a client that asks the same web address again and again |
 //! | `groups` | groups as the tests need them |
+//! | `browser` | runs the scripts of `web-ui/e2e` |
+//! | `web_failover`, `hundred_resources` | situations that a test checks and the benchmark measures |
 //! | `bench` | how fast everything is, beside other programs (`cargo xtask bench`) |
 //! | `chaos` | clients, faults, and the proof that nothing was lost, stale or run twice |
 //! | `dice` | random choices that can be repeated |
@@ -21,12 +23,14 @@
 #![forbid(unsafe_code)]
 
 pub mod bench;
+pub mod browser;
 pub mod c_calls;
 pub mod chaos;
 pub mod dice;
 pub mod foreign;
 pub mod ground;
 pub mod groups;
+pub mod hundred_resources;
 pub mod lab;
 pub mod library_stage;
 pub mod lone_monitor;
@@ -36,6 +40,7 @@ pub mod programs;
 pub mod rest;
 pub mod stranger;
 pub mod visitor;
+pub mod web_failover;
 pub mod windows;
 
 /// Prints a measured figure on a line of its own, past the test runner, which would hide it.
@@ -54,6 +59,3 @@ pub fn missing(what: &str) {
     let _ = writeln!(std::io::stdout(), "\nMISSING: {what}");
     assert!(std::env::var_os("CI").is_none_or(|value| value.is_empty()), "MISSING: {what}, which CI must have");
 }
-
-/// Whether timings are promised: only optimized code is held to them.
-pub const IS_OPTIMIZED: bool = !cfg!(debug_assertions);

@@ -72,12 +72,6 @@ impl World {
         Monitor::start(&self.run_dir, &["wine", "monitor"], &self.environment)
     }
 
-    /// A native monitor beside it.
-    #[must_use]
-    pub fn native_monitor(&self) -> Monitor {
-        Monitor::start(&self.run_dir, &["monitor"], &self.environment)
-    }
-
     /// Starts a Windows program in this world.
     ///
     /// # Panics
@@ -116,6 +110,12 @@ pub struct Monitor {
 }
 
 impl Monitor {
+    /// A native monitor with this run directory.
+    #[must_use]
+    pub fn native(run_dir: &Path) -> Monitor {
+        Monitor::start(run_dir, &["monitor"], &[])
+    }
+
     fn start(run_dir: &Path, words: &[&str], environment: &[(String, String)]) -> Monitor {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
@@ -218,21 +218,19 @@ impl Monitor {
     }
 
     /// One control code that nobody knows: through the monitor into the library and back.
-    pub fn round_trip(&mut self, resource: u128) -> Duration {
-        self.control(resource, UNKNOWN)
+    pub fn round_trip(&mut self, resource: u128) {
+        self.control(resource, UNKNOWN);
     }
 
-    /// A control code for the library; how long it took.
-    pub fn control(&mut self, resource: u128, code: u32) -> Duration {
+    /// Sends a control code to the library and waits for the answer.
+    pub fn control(&mut self, resource: u128, code: u32) {
         let request = RequestId(self.next_request);
         self.next_request += 1;
-        let begun = Instant::now();
         let (resource, input) = (Guid(resource), Vec::new());
         self.tell(ToMonitor::Probe { request, resource, code, input, output_bytes: 16 });
         let is_it =
             |message: &FromMonitor| matches!(message, FromMonitor::Probed { request: id, .. } if *id == request);
         self.until("an answer", is_it);
-        begun.elapsed()
     }
 
     /// Ends the monitor in an orderly way.

@@ -25,7 +25,7 @@ pub fn half() -> PathBuf {
 }
 
 fn build() -> PathBuf {
-    // test.sh has built it. Every test would ask cargo again, and cargo lets one in at a time.
+    // `cargo xtask ci` has built it. Every test would ask cargo again, and cargo lets one in at a time.
     let built = std::env::var_os("WOLFDEN_BUILT").map(|folder| Path::new(&folder).join("windows"));
     if let Some(half) = built.filter(|half| half.join("resmon.exe").exists()) {
         return half;

@@ -13,9 +13,14 @@ export function browserPath() {
   return USUAL_PATHS.find((path) => existsSync(path)) ?? null;
 }
 
+/** Starts Chromium, with more arguments. */
+export function launch(executablePath, more = []) {
+  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-background-networking', ...more] });
+}
+
 /** Opens `url`, with more arguments for the browser. What goes wrong inside the page is collected in `problems`. */
 export async function openPage(url, executablePath, more = []) {
-  const browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking', ...more] });
+  const browser = await launch(executablePath, more);
   const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
   const page = await context.newPage();
   const problems = [];

@@ -1,18 +1,12 @@
 /**
  * Many of everything: 64 nodes, 1,000 groups and 100 events a second, from a server that makes them up. A rack is cut off meanwhile.
- * Prints how the page keeps up; exit code 1 when it draws fewer than 30 frames a second (WOLFDEN_FRAMES) or takes 200 MB.
+ * Exits with 1 if the page has an error or a wrong picture, and prints its frame rate and heap for the benchmark.
  */
-import { createReadStream, existsSync, statSync } from 'node:fs';
-import { createServer } from 'node:http';
-import { extname, join, normalize } from 'node:path';
 import { browserPath, openPage } from './browser.mjs';
+import { servePage } from './static-server.mjs';
 
 const [NODES, GROUPS, EVENTS] = [64, 1000, 100];
 const SECONDS = 12;
-/** On a machine that has other things to do it can be less. */
-const FRAMES = Number(process.env.WOLFDEN_FRAMES ?? 30);
-const DIST = join(import.meta.dirname, '../dist');
-const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml', '.wasm': 'application/wasm' };
 
 const node = (i) => `n${1 + (i % NODES)}`;
 const isCut = (i) => i % NODES >= 40 && i % NODES < 48;
@@ -36,30 +30,27 @@ const notice = (subject, change, text) => ({ Id: `${++applied}.0`, Time: new Dat
 
 const streams = new Set();
 const tell = (kind, value) => streams.forEach((stream) => stream.write(`event: ${kind}\ndata: ${JSON.stringify(value)}\n\n`));
-const server = createServer((request, response) => {
+const { server, url } = await servePage('/', (request, response) => {
   const path = new URL(request.url, 'http://here').pathname;
   if (path === '/api/v1/stream') {
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     streams.add(response);
-    return void response.write(`event: snapshot\ndata: ${JSON.stringify(snapshot())}\n\n`);
+    response.write(`event: snapshot\ndata: ${JSON.stringify(snapshot())}\n\n`);
+    return true;
   }
   if (path.startsWith('/api/')) {
     response.writeHead(path === '/api/v1/lab' ? 404 : 200, { 'content-type': 'application/json' });
-    return void response.end(JSON.stringify(path === '/api/v1/events' ? [] : path === '/api/v1/cluster' ? snapshot().Cluster : {}));
+    return response.end(JSON.stringify(path === '/api/v1/events' ? [] : path === '/api/v1/cluster' ? snapshot().Cluster : {}));
   }
-  const found = normalize(join(DIST, path === '/' ? 'index.html' : path));
-  if (!found.startsWith(DIST) || !existsSync(found) || !statSync(found).isFile()) return void response.writeHead(404).end();
-  response.writeHead(200, { 'content-type': TYPES[extname(found)] ?? 'application/octet-stream' });
-  createReadStream(found).pipe(response);
+  return false;
 });
-await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
 
 const executable = browserPath();
 if (executable === null) {
   console.error('No Chromium was found. Set CHROMIUM to its path.');
   process.exit(2);
 }
-const { browser, page, problems } = await openPage(`http://127.0.0.1:${server.address().port}/`, executable);
+const { browser, page, problems } = await openPage(url, executable);
 await page.locator('[data-testid="board"]').waitFor();
 
 let turn = 0;
@@ -106,6 +97,6 @@ clearInterval(events);
 await browser.close();
 server.closeAllConnections();
 server.close();
-console.log(`${NODES} nodes, ${GROUPS} groups, ${EVENTS} events/s: ${frames.toFixed(0)} frames/s, heap ${heap.toFixed(0)} MB`);
+console.log(`measured frames-per-s ${frames}\nmeasured heap-mb ${heap}`);
 if (problems.length > 0) console.log(problems.join(' | '));
-process.exitCode = frames >= FRAMES && heap < 200 && problems.length === 0 ? 0 : 1;
+process.exitCode = problems.length === 0 ? 0 : 1;

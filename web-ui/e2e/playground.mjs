@@ -2,46 +2,26 @@
  * The page as plain files, without a service: a lesson runs to its end, a story of one's own becomes an address, and the simulator is
  * fetched only when it is needed. Prints `N passed, M failed`.
  */
-import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
-import { createServer } from 'node:http';
-import { extname, join, normalize } from 'node:path';
-import { brotliCompressSync } from 'node:zlib';
-import { browserPath, check, eventually, objections, Steps } from './browser.mjs';
-import { chromium } from 'playwright-core';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { browserPath, check, eventually, launch, objections, Steps } from './browser.mjs';
+import { servePage } from './static-server.mjs';
 
-const DIST = join(import.meta.dirname, '../dist');
-const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml', '.wasm': 'application/wasm' };
 const LIMIT_MS = 20_000;
-const ENGINE_BYTES = 700_000;
-/** On a machine that has other things to do it can be more. */
-const PAINT_MS = Number(process.env.WOLFDEN_PAINT_MS ?? 500);
-/** A machine that has other things to do paints late now and then: the best of so many browsers that have never been here. */
-const PAINTS = 8;
-/** What the page cannot be painted without, compressed: script and style that its HTML names. */
-const FIRST_BYTES = 110_000;
 
 const asked = [];
-/** The status of the simulator's file while it is not to be had. */
-let withheld = null;
-const server = createServer((request, response) => {
-  const path = new URL(request.url, 'http://here').pathname;
-  if (request.method === 'GET') asked.push(path);
-  if (withheld !== null && path.endsWith('.wasm')) return void response.writeHead(withheld).end();
-  // In a folder, as on anybody's file server.
-  const found = normalize(join(DIST, path.replace(/^\/wolfden\/$/, '/index.html').replace(/^\/wolfden/, '')));
-  if (!path.startsWith('/wolfden/') || !found.startsWith(DIST) || !existsSync(found) || !statSync(found).isFile()) return void response.writeHead(404, { 'content-type': 'text/html' }).end('nothing here');
-  response.writeHead(200, { 'content-type': TYPES[extname(found)] ?? 'application/octet-stream' });
-  createReadStream(found).pipe(response);
+let hasSimulator = true;
+const { server, url } = await servePage('/wolfden/', (request, response) => {
+  if (request.method === 'GET') asked.push(request.url);
+  return !hasSimulator && request.url.endsWith('.wasm') && response.writeHead(404).end();
 });
-await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
-const url = `http://127.0.0.1:${server.address().port}/wolfden/`;
 
 const executablePath = browserPath();
 if (executablePath === null) {
   console.error('No Chromium was found. Set CHROMIUM to its path.');
   process.exit(2);
 }
-const browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu', '--disable-background-networking'] });
+const browser = await launch(executablePath);
 const context = await browser.newContext({ viewport: { width: 1440, height: 900 } });
 const page = await context.newPage();
 const problems = [];
@@ -49,60 +29,25 @@ page.on('pageerror', (error) => problems.push(error.message));
 const steps = new Steps();
 const at = (id) => page.locator(`[data-testid="${id}"]`);
 const shot = async (name) => process.env.WOLFDEN_PICTURES && (await page.screenshot({ path: `${process.env.WOLFDEN_PICTURES}/${name}.png` }));
-const compressed = (file) => brotliCompressSync(readFileSync(join(DIST, file))).length;
-
-/** When a browser without anything in its cache has painted something, ms after it was sent to the page. */
-async function firstPaint() {
-  const fresh = await browser.newContext();
-  const visitor = await fresh.newPage();
-  await visitor.goto(url);
-  const paint = await visitor.evaluate(
-    (limit) =>
-      new Promise((resolve) => {
-        setTimeout(resolve, limit, Infinity);
-        const look = (list) => list.getEntriesByName('first-contentful-paint').forEach((entry) => resolve(entry.startTime));
-        new PerformanceObserver(look).observe({ type: 'paint', buffered: true });
-      }),
-    LIMIT_MS,
-  );
-  await fresh.close();
-  return paint;
-}
 
 await steps.step('the gallery opens by itself, and the simulator is not fetched yet', async () => {
   await page.goto(url);
   await at('gallery').waitFor({ timeout: LIMIT_MS });
   check(!asked.some((path) => path.endsWith('.wasm')), 'the simulator was fetched before anybody needed it');
-  const engine = compressed('engine.wasm');
-  console.log(`      the simulator has ${(engine / 1000).toFixed(0)} kB compressed`);
-  check(engine < ENGINE_BYTES, `the simulator has ${engine} bytes compressed`);
 });
 
-await steps.step('a missing simulator is explained, and one that is being built appears without a reload', async () => {
+await steps.step('a missing simulator is explained', async () => {
   const lesson = at('story-quorum/two-nodes-with-disk');
   try {
-    for (const [status, words] of [[404, 'not part of this build'], [503, 'has built the simulator']]) {
-      withheld = status;
-      await page.reload();
-      await page.getByText(words).waitFor({ timeout: LIMIT_MS });
-      check((await lesson.count()) === 0, `a lesson is offered after status ${status}`);
-    }
+    hasSimulator = false;
+    await page.reload();
+    await page.getByText('cargo xtask web').waitFor({ timeout: LIMIT_MS });
+    check((await lesson.count()) === 0, 'a lesson is offered without a simulator');
   } finally {
-    withheld = null;
+    hasSimulator = true;
   }
+  await page.reload();
   await lesson.waitFor({ timeout: LIMIT_MS });
-});
-
-await steps.step('the page is small, and painted at once', async () => {
-  const html = readFileSync(join(DIST, 'index.html'), 'utf8');
-  const first = [...html.matchAll(/(?:src|href)="([^"]+\.(?:js|css))"/g)].map(([, file]) => file);
-  const bytes = first.reduce((sum, file) => sum + compressed(file), 0);
-  let paint = Infinity;
-  for (let i = 0; i < PAINTS && paint >= PAINT_MS; i++) paint = Math.min(paint, await firstPaint());
-  console.log(`      first paint after ${paint.toFixed(0)} ms, with ${(bytes / 1000).toFixed(0)} kB compressed`);
-  check(first.length >= 2, `the page names only ${first.join(' ')}`);
-  check(bytes < FIRST_BYTES, `${first.join(' and ')} have ${bytes} bytes compressed`);
-  check(paint < PAINT_MS, `first paint after ${paint} ms at best`);
 });
 
 await steps.step('a lesson asks, and runs to its end', async () => {

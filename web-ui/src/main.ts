@@ -8,7 +8,7 @@ import { simulator } from './sim/presence.svelte';
 
 look.apply();
 useKey(takeKey(window));
-void simulator.watch();
+void simulator.probe();
 
 const target = document.getElementById('app');
 if (target === null) throw new Error('index.html has no element with the id "app"');

@@ -5,7 +5,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::workspace::{self, cargo, run, stdout, target_dir};
 
 /// Programs of `lib/wolfden`, each with a link in `bin`.
 const PROGRAMS: [&str; 3] = ["cluster", "cluster-svc", "wolfden-test"];
@@ -17,21 +21,13 @@ const TYPES: [&str; 2] = ["libhello_resource.so", "libstand_in.so"];
 const PACKAGES: [&str; 4] = ["cluster-svc", "clusapi", "resutils", "wolfden-testing"];
 /// The Windows parts, when `cargo xtask windows` has built them.
 const WINDOWS: &str = "windows";
-/// No program that is built for installation may be larger, in bytes. The largest, `cluster`, has under 15 million
-/// on x86-64 with all savings of [`profile`].
-const PROGRAM_BYTES: u64 = 17_000_000;
-/// What is told of the package.
+/// The description of the Debian package.
 const SUMMARY: &str = "Emulator of the Windows failover cluster service";
 
 /// Puts everything below `root`. `built`: a folder with finished products; otherwise they are built for installation.
-pub(crate) fn install(source: &Path, root: &Path, built: Option<&Path>) -> Result<Vec<PathBuf>, String> {
-    let (built, windows) = match built {
-        Some(folder) => (folder.to_owned(), folder.join(WINDOWS)),
-        None => {
-            let products = crate::windows::target_directory(source);
-            (build(source, &products).and_then(check_size)?, products.join("release").join(WINDOWS))
-        }
-    };
+pub(crate) fn install(root: &Path, built: Option<&Path>) -> Result<Vec<PathBuf>> {
+    let built = built.map_or_else(build, |folder| Ok(folder.to_owned()))?;
+    let source = workspace::root();
     let own = root.join("lib/wolfden");
     let mut tree = Tree { files: Vec::new() };
     for name in PROGRAMS {
@@ -48,7 +44,7 @@ pub(crate) fn install(source: &Path, root: &Path, built: Option<&Path>) -> Resul
         let from = if beside.is_file() { beside } else { built.join("deps").join(name) };
         tree.copy(&from, &own.join(name))?;
     }
-    tree.copy_folder(&windows, &own.join(WINDOWS))?;
+    tree.copy_folder(&built.join(WINDOWS), &own.join(WINDOWS))?;
     tree.copy_folder(&source.join("resapi-sys-mock/include"), &root.join("include/wolfden"))?;
     for name in ["LICENSE-MIT", "LICENSE-APACHE", "README.md", "SECURITY.md"] {
         tree.copy(&source.join(name), &root.join("share/doc/wolfden").join(name))?;
@@ -62,22 +58,22 @@ pub(crate) fn install(source: &Path, root: &Path, built: Option<&Path>) -> Resul
         ("fish", "share/fish/vendor_completions.d/cluster.fish"),
     ];
     for (shell, path) in completions {
-        let text = run(Command::new(&cluster).args(["completions", shell]))?;
+        let text = stdout(Command::new(&cluster).args(["completions", shell]))?;
         tree.write(&root.join(path), &text)?;
     }
     let manual = root.join("share/man/man1");
-    fs::create_dir_all(&manual).map_err(|error| told(&manual, &error))?;
-    run(Command::new(&cluster).arg("manual").arg(&manual))?;
+    fs::create_dir_all(&manual).with_context(|| manual.display().to_string())?;
+    stdout(Command::new(&cluster).arg("manual").arg(&manual))?;
     Ok(tree.files)
 }
 
 /// A Debian package with the tree below `/usr`.
-pub(crate) fn deb(source: &Path, file: &Path, built: Option<&Path>) -> Result<Vec<PathBuf>, String> {
+pub(crate) fn deb(file: &Path, built: Option<&Path>) -> Result<Vec<PathBuf>> {
     let folder = file.with_extension("tree");
     // What an earlier attempt has left.
     let _ = fs::remove_dir_all(&folder);
-    install(source, &folder.join("usr"), built)?;
-    let architecture = run(Command::new("dpkg").arg("--print-architecture"))?;
+    install(&folder.join("usr"), built)?;
+    let architecture = stdout(Command::new("dpkg").arg("--print-architecture"))?;
     let control = format!(
         "Package: wolfden\nVersion: {}\nArchitecture: {}\nMaintainer: The Wolfden project <wolfden@localhost>\nSection: devel\n\
          Priority: optional\nDepends: libc6, libgcc-s1\nRecommends: iproute2, iputils-arping\nDescription: {SUMMARY}\n Nodes are real processes that elect a leader, replicate their \
@@ -86,55 +82,16 @@ pub(crate) fn deb(source: &Path, file: &Path, built: Option<&Path>) -> Result<Ve
         architecture.trim(),
     );
     Tree { files: Vec::new() }.write(&folder.join("DEBIAN/control"), &control)?;
-    run(Command::new("dpkg-deb").args(["--root-owner-group", "--build"]).arg(&folder).arg(file))?;
-    fs::remove_dir_all(&folder).map_err(|error| told(&folder, &error))?;
+    stdout(Command::new("dpkg-deb").args(["--root-owner-group", "--build"]).arg(&folder).arg(file))?;
+    fs::remove_dir_all(&folder).with_context(|| folder.display().to_string())?;
     Ok(vec![file.to_owned()])
 }
 
-/// Refuses programs that have become too large; the folder otherwise.
-fn check_size(built: PathBuf) -> Result<PathBuf, String> {
-    for name in PROGRAMS {
-        let path = built.join(name);
-        let bytes = fs::metadata(&path).map_err(|error| told(&path, &error))?.len();
-        if bytes > PROGRAM_BYTES {
-            return Err(format!(
-                "{} has {bytes} bytes, and {PROGRAM_BYTES} are allowed; look what has come in (cargo bloat --profile installed), or raise \
-                 the limit in xtask/src/install.rs",
-                path.display()
-            ));
-        }
-    }
-    Ok(built)
-}
-
-/// Builds for installation, and answers where the products are.
-fn build(source: &Path, products: &Path) -> Result<PathBuf, String> {
-    let mut cargo = crate::cargo::cargo();
-    cargo.current_dir(source).args(["build", "--locked"]).args(profile(products));
-    PACKAGES.iter().for_each(|package| {
-        cargo.args(["-p", package]);
-    });
-    let status = cargo.status().map_err(|error| format!("cargo: {error}"))?;
-    if !status.success() {
-        return Err("cargo build failed; see above".to_owned());
-    }
-    Ok(products.join("installed"))
-}
-
-/// Cargo's arguments for the profile `installed`, with the size savings that this system supports: a profile cannot ask for them.
-pub(crate) fn profile(products: &Path) -> [String; 4] {
-    // With frame pointers, the unwinding tables need no row for each push and pop.
-    const SAVINGS: [&str; 3] =
-        ["-Cforce-frame-pointers=yes", "-Clink-arg=-Wl,-z,pack-relative-relocs", "-Clink-arg=-Wl,--icf=all"];
-    let (source, program) = (products.join("probe.rs"), products.join("probe"));
-    let succeeds = |command: &mut Command| command.output().is_ok_and(|output| output.status.success());
-    let works = |flag: &&str| {
-        fs::write(&source, "fn main() {}").is_ok()
-            && succeeds(Command::new("rustc").arg(&source).args([flag, "-o"]).arg(&program))
-            && succeeds(&mut Command::new(&program))
-    };
-    let flags: Vec<&str> = SAVINGS.into_iter().filter(works).collect();
-    ["--profile", "installed", "--config", &format!("build.rustflags = {flags:?}")].map(str::to_owned)
+/// Makes a release build with the dashboard, and returns its folder.
+fn build() -> Result<PathBuf> {
+    crate::web::build()?;
+    run(cargo("build --release --locked").args(PACKAGES.iter().flat_map(|package| ["-p", package])))?;
+    Ok(target_dir().join("release"))
 }
 
 /// Where it is follows from where this file is.
@@ -152,16 +109,16 @@ struct Tree {
 }
 
 impl Tree {
-    fn copy(&mut self, from: &Path, to: &Path) -> Result<(), String> {
+    fn copy(&mut self, from: &Path, to: &Path) -> Result<()> {
         // A program that runs cannot be written, but its name can be given to another file.
         make_room(to)?;
-        fs::copy(from, to).map_err(|error| told(from, &error))?;
+        fs::copy(from, to).with_context(|| from.display().to_string())?;
         self.files.push(to.to_owned());
         Ok(())
     }
 
     /// A folder that is not there is left out.
-    fn copy_folder(&mut self, from: &Path, to: &Path) -> Result<(), String> {
+    fn copy_folder(&mut self, from: &Path, to: &Path) -> Result<()> {
         let Ok(entries) = fs::read_dir(from) else { return Ok(()) };
         for entry in entries.filter_map(Result::ok) {
             let to = to.join(entry.file_name());
@@ -174,44 +131,28 @@ impl Tree {
         Ok(())
     }
 
-    fn write(&mut self, to: &Path, text: &str) -> Result<(), String> {
+    fn write(&mut self, to: &Path, text: &str) -> Result<()> {
         make_room(to)?;
-        fs::write(to, text).map_err(|error| told(to, &error))?;
+        fs::write(to, text).with_context(|| to.display().to_string())?;
         self.files.push(to.to_owned());
         Ok(())
     }
 
-    fn link(&mut self, target: &str, to: &Path) -> Result<(), String> {
+    fn link(&mut self, target: &str, to: &Path) -> Result<()> {
         make_room(to)?;
-        #[cfg(unix)]
-        std::os::unix::fs::symlink(target, to).map_err(|error| told(to, &error))?;
-        #[cfg(not(unix))]
-        return Err(format!("{}: this system has no link to {target}", to.display()));
-        #[cfg(unix)]
+        std::os::unix::fs::symlink(target, to).with_context(|| to.display().to_string())?;
         self.files.push(to.to_owned());
-        #[cfg(unix)]
         Ok(())
     }
 }
 
-fn make_room(to: &Path) -> Result<(), String> {
+fn make_room(to: &Path) -> Result<()> {
     let folder = to.parent().unwrap_or(Path::new("."));
-    fs::create_dir_all(folder).map_err(|error| told(folder, &error))?;
+    fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
     match fs::remove_file(to) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(told(to, &error)),
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(error).with_context(|| to.display().to_string())
+        }
         Ok(()) | Err(_) => Ok(()),
     }
-}
-
-/// Runs a command, and answers with what it prints.
-fn run(command: &mut Command) -> Result<String, String> {
-    let output = command.stderr(Stdio::inherit()).output().map_err(|error| format!("{command:?}: {error}"))?;
-    if !output.status.success() {
-        return Err(format!("{command:?} failed"));
-    }
-    String::from_utf8(output.stdout).map_err(|_| format!("{command:?} printed no text"))
-}
-
-fn told(path: &Path, error: &std::io::Error) -> String {
-    format!("{}: {error}", path.display())
 }

@@ -1,4 +1,4 @@
-//! Every simulated type. Made from docs/reference/data/resource-types.csv and private-properties.csv by `cargo xtask tables`.
+//! Every simulated type. Made from docs/reference/data/resource-types.csv and private-properties.csv by `cargo xtask codegen`.
 //! What these tables mark as uncertain is left out.
 
 use resapi::{Property, Required, ResourceClass};

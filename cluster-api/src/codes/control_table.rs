@@ -1,4 +1,4 @@
-//! Control codes of every object. Made from docs/reference/data/control-codes.csv by `cargo xtask tables`.
+//! Control codes of every object. Made from docs/reference/data/control-codes.csv by `cargo xtask codegen`.
 
 super::table! {
     /// Codes of the object "resource": name and number.

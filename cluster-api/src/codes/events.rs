@@ -1,4 +1,4 @@
-//! Events of the source FailoverClustering. Made from docs/reference/data/events.csv by `cargo xtask tables`.
+//! Events of the source FailoverClustering. Made from docs/reference/data/events.csv by `cargo xtask codegen`.
 
 /// One event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! Win32 error numbers that a cluster speaks. Made from docs/reference/data/errors.csv by `cargo xtask tables`.
+//! Win32 error numbers that a cluster speaks. Made from docs/reference/data/errors.csv by `cargo xtask codegen`.
 
 super::table! {
     /// Name and number of every error of this module, in ascending order.

@@ -171,7 +171,8 @@ impl Reader {
         if line.contains("UTC = localtime + ") {
             let number =
                 |word: &&str| word.trim_matches(|sign: char| !sign.is_ascii_digit() && sign != '-').parse().ok();
-            let minutes = line.split_whitespace().filter_map(|word| number(&word)).find(|n: &i64| n.abs() > 14);
+            let minutes =
+                line.split_whitespace().filter_map(|word| number(&word)).find(|n: &i64| n.unsigned_abs() > 14);
             self.offset_minutes = minutes.unwrap_or(self.offset_minutes);
         }
     }
@@ -290,11 +291,11 @@ fn stamp(line: &str) -> Option<(i64, &str)> {
     let parts = |text: &str, sign| text.split(sign).map(|part| part.parse::<i64>().ok()).collect::<Option<Vec<i64>>>();
     let [year, month, day] = parts(date, '/')?.try_into().ok()?;
     let [hour, minute, second, ms] = parts(&clock.replace('.', ":"), ':')?.try_into().ok()?;
-    let is_time = (1970..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day) && hour < 24;
-    is_time.then_some((
-        ((days(year, month, day) * 24 + hour) * 60 + minute) * 60_000 + second * 1000 + ms,
-        text.trim_start(),
-    ))
+    let is_date = (1970..=9999).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
+    // 60 is a leap second.
+    let is_time = [(hour, 23), (minute, 59), (second, 60), (ms, 999)].iter().all(|(n, most)| (0..=*most).contains(n));
+    let ms = || ((days(year, month, day) * 24 + hour) * 60 + minute) * 60_000 + second * 1000 + ms;
+    (is_date && is_time).then(|| (ms(), text.trim_start()))
 }
 
 /// Days since 1970-01-01 of the Gregorian calendar.
@@ -332,9 +333,23 @@ mod tests {
             "1.2::2020/13/01-00:00:00.000 x",
             "1.2::2020/01/01-00:00 x",
             "x.y::2020/01/01-00:00:00.000 x",
+            "1.2::2020/01/01-00:60:00.000 x",
+            "1.2::2020/01/01--1:00:00.000 x",
+            "1.2::9223372036854775807/01/01-00:00:00.000 x",
+            "1.2::2020/01/01-9223372036854775807:00:00.000 x",
+            "1.2::2020/01/01-00:9223372036854775807:00.000 x",
+            "1.2::2020/01/01-00:00:9223372036854775807.000 x",
+            "1.2::2020/01/01-00:00:00.9223372036854775807 x",
         ] {
             assert_eq!(stamp(wrong), None, "{wrong}");
         }
+    }
+
+    #[test]
+    fn the_most_negative_utc_offset_does_not_overflow() {
+        let mut reader = Reader { node: None, is_local: false, offset_minutes: 0, names: VecMap::new() };
+        reader.head("UTC = localtime + -9223372036854775808");
+        assert_eq!(reader.offset_minutes, i64::MIN);
     }
 
     #[test]

@@ -20,6 +20,7 @@ fn order_at(state: &mut ClusterState, at: Time, command: Command) {
     let id = RequestId { node: NodeId(1), incarnation: 99, sequence };
     let proposals = vec![Proposal { id, done_below: sequence, command: command.clone() }];
     let applied = state.apply(sequence, &LogBatch { at, proposals });
+    state.check().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     for (_, outcome) in applied.outcomes {
         outcome.unwrap_or_else(|refusal| panic!("{command:?}: {refusal}"));
     }

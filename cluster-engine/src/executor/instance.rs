@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::Open;
-use crate::call::{EntryPoint, MonitorKey, OpenSpec};
+use crate::call::{EntryPoint, MonitorKey, OpenSpec, Status};
 use crate::event::Effect;
 use crate::state::{Command, Resource, ResourceState};
 use crate::{Guid, Time};
@@ -37,6 +37,53 @@ pub(super) struct Instance {
 }
 
 impl Instance {
+    /// An instance whose Open has just been called.
+    pub(super) fn opening(monitor: MonitorKey, spec: Arc<OpenSpec>) -> Instance {
+        Instance {
+            monitor,
+            spec,
+            open: Open::Opening,
+            is_awaited: false,
+            opened_for: None,
+            generation: 0,
+            is_active: false,
+            is_ending: false,
+            overdue_since: None,
+            round: 0,
+            cancelled: 0,
+            drain: (0, false),
+            pending: None,
+        }
+    }
+
+    /// Handles a new call for an open instance of which nothing runs. Returns the report if the call needs no monitor.
+    pub(super) fn call_idle(
+        &mut self,
+        resource: &Resource,
+        has_providers: bool,
+        out: &mut Vec<Effect>,
+    ) -> Option<Command> {
+        let status = match resource.state {
+            // A provider has ended here, and the state does not know yet: it will decide anew when it does.
+            ResourceState::OnlineCallIssued | ResourceState::OnlinePending if !has_providers => return None,
+            ResourceState::OnlineCallIssued | ResourceState::OnlinePending => {
+                self.is_active = true;
+                out.push(self.call(resource.id, resource.generation, EntryPoint::Online));
+                None
+            }
+            ResourceState::OfflineCallIssued | ResourceState::OfflinePending => Some(Status::Offline),
+            ResourceState::Terminating => Some(Status::Terminated),
+            ResourceState::Offline
+            | ResourceState::WaitingToComeOnline
+            | ResourceState::Online
+            | ResourceState::WaitingToGoOffline
+            | ResourceState::DelayRestartingResource
+            | ResourceState::Failed => return None,
+        };
+        self.generation = resource.generation;
+        status.map(|status| super::report(resource.id, resource.generation, status))
+    }
+
     pub(super) fn call(&self, id: Guid, generation: u64, entry: EntryPoint) -> Effect {
         Effect::Call { resource: id, monitor: self.monitor, generation, entry }
     }

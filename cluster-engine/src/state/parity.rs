@@ -1,7 +1,6 @@
-//! Which common properties have an effect, with proof, and why the others have none.
+//! Which common properties have an effect, and why the others have none.
 //!
-//! Each property of the table has one row here. A proof is a test or scenario file that fails without the effect; a
-//! test checks that it exists and names the property.
+//! Each property of the table has one row here. A row with an effect names a test or scenario file that uses it.
 
 use super::property::Kind;
 

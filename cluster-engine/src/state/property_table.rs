@@ -1,4 +1,4 @@
-//! Every common property. Made from docs/reference/data/common-properties.csv by `cargo xtask tables`, which also
+//! Every common property. Made from docs/reference/data/common-properties.csv by `cargo xtask codegen`, which also
 //! says where the engine departs from that table, and why.
 
 use clusreg::ValueType;

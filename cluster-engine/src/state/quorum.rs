@@ -273,6 +273,7 @@ impl ClusterState {
             let text = format!("'{name}' is {}; bring it online first.", resource.state.word());
             return Err(Refusal::new(code::ERROR_QUORUM_RESOURCE_ONLINE_FAILED, text).fact("Resource", &name));
         }
+        self.refuse_group_being_deleted(resource.group)?;
         let dependent = self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
         if let Some(dependent) = dependent {
             let text =

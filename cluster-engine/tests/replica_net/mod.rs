@@ -2,8 +2,8 @@
 //! Each tick delivers due messages, completes pending disk writes, and advances time on every host. [`Dice`] is the
 //! only source of randomness, so a seed replays.
 
-pub mod ledger;
-pub mod weather;
+pub(crate) mod ledger;
+pub(crate) mod weather;
 
 use std::collections::VecDeque;
 
@@ -13,14 +13,14 @@ use cluster_engine::replica::{Out, Payload, RaftMessage, Replica, ReplicaConfig,
 use ledger::Ledger;
 
 /// Reproducible dice (xorshift64*).
-pub struct Dice(u64);
+pub(crate) struct Dice(u64);
 
 impl Dice {
-    pub fn new(seed: u64) -> Dice {
+    pub(crate) fn new(seed: u64) -> Dice {
         Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1)
     }
 
-    pub fn below(&mut self, limit: u64) -> u64 {
+    pub(crate) fn below(&mut self, limit: u64) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;
         self.0 ^= self.0 >> 27;
@@ -28,61 +28,61 @@ impl Dice {
     }
 
     /// True `permille` times in a thousand.
-    pub fn hits(&mut self, permille: u64) -> bool {
+    pub(crate) fn hits(&mut self, permille: u64) -> bool {
         self.below(1000) < permille
     }
 
-    pub fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
+    pub(crate) fn pick<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         (!from.is_empty()).then(|| from[self.below(from.len() as u64) as usize])
     }
 }
 
 /// One replica with its disk and its state machine (the list of operations applied).
-pub struct Host {
-    pub config: ReplicaConfig,
+pub(crate) struct Host {
+    pub(crate) config: ReplicaConfig,
     /// None while it is down.
-    pub replica: Option<Replica>,
+    pub(crate) replica: Option<Replica>,
     /// Counts starts.
-    pub life: u32,
+    pub(crate) life: u32,
     /// What is durable.
-    pub disk: Stored,
+    pub(crate) disk: Stored,
     /// Batches on their way: (due, n, writes).
     writes: VecDeque<(u64, u64, Vec<Write>)>,
     /// A write takes up to this many ticks; 0 is at once.
-    pub disk_ticks: u64,
+    pub(crate) disk_ticks: u64,
     /// Nothing becomes durable while set.
-    pub disk_stuck: bool,
-    pub state: Vec<u64>,
-    pub applied: u64,
+    pub(crate) disk_stuck: bool,
+    pub(crate) state: Vec<u64>,
+    pub(crate) applied: u64,
     /// Reads without an answer: context and the highest index committed anywhere when it was asked.
-    pub reads: VecMap<u64, u64>,
-    pub answered: Vec<u64>,
-    pub lost: Vec<u64>,
+    pub(crate) reads: VecMap<u64, u64>,
+    pub(crate) answered: Vec<u64>,
+    pub(crate) lost: Vec<u64>,
 }
 
-pub struct Net {
-    pub now: u64,
-    pub dice: Dice,
-    pub hosts: VecMap<VoterId, Host>,
+pub(crate) struct Net {
+    pub(crate) now: u64,
+    pub(crate) dice: Dice,
+    pub(crate) hosts: VecMap<VoterId, Host>,
     wire: std::collections::BTreeMap<(u64, u64), RaftMessage>,
     sent: u64,
     /// Directed links that lose everything.
-    pub cuts: VecSet<(VoterId, VoterId)>,
-    pub loss_permille: u64,
-    pub double_permille: u64,
+    pub(crate) cuts: VecSet<(VoterId, VoterId)>,
+    pub(crate) loss_permille: u64,
+    pub(crate) double_permille: u64,
     /// A message takes up to this many ticks; 0 is within the same tick.
-    pub delay_ticks: u64,
-    pub ledger: Ledger,
+    pub(crate) delay_ticks: u64,
+    pub(crate) ledger: Ledger,
     next_op: u64,
     /// How many batches each host was told to write.
-    pub written: VecMap<VoterId, u64>,
+    pub(crate) written: VecMap<VoterId, u64>,
     /// Answers true for messages to be lost; for directed tests.
-    pub eats: fn(&RaftMessage) -> bool,
+    pub(crate) eats: fn(&RaftMessage) -> bool,
 }
 
 impl Net {
     /// Hosts with equal first stores for every member of `voters`.
-    pub fn new(seed: u64, voters: &Voters, settings: impl Fn(VoterId) -> ReplicaConfig) -> Net {
+    pub(crate) fn new(seed: u64, voters: &Voters, settings: impl Fn(VoterId) -> ReplicaConfig) -> Net {
         let mut net = Net {
             now: 0,
             dice: Dice::new(seed),
@@ -104,7 +104,7 @@ impl Net {
         net
     }
 
-    pub fn add(&mut self, config: ReplicaConfig, disk: Stored) {
+    pub(crate) fn add(&mut self, config: ReplicaConfig, disk: Stored) {
         let id = config.id;
         let host = Host {
             config,
@@ -124,7 +124,7 @@ impl Net {
         self.restart(id);
     }
 
-    pub fn restart(&mut self, id: VoterId) {
+    pub(crate) fn restart(&mut self, id: VoterId) {
         let host = self.hosts.get_mut(&id).expect("a known host");
         host.life += 1;
         host.state.clear();
@@ -136,7 +136,7 @@ impl Net {
     }
 
     /// Power off. Of the batches on their way the first `survive` reach the disk, the others are lost.
-    pub fn crash(&mut self, id: VoterId, survive: usize) {
+    pub(crate) fn crash(&mut self, id: VoterId, survive: usize) {
         let host = self.hosts.get_mut(&id).expect("a known host");
         host.replica = None;
         for (_, _, writes) in host.writes.drain(..).take(survive) {
@@ -144,27 +144,27 @@ impl Net {
         }
     }
 
-    pub fn pending_writes(&self, id: VoterId) -> usize {
+    pub(crate) fn pending_writes(&self, id: VoterId) -> usize {
         self.hosts[&id].writes.len()
     }
 
     /// Calls the replica of a host that is up, then does what it says.
-    pub fn act<T>(&mut self, id: VoterId, call: impl FnOnce(&mut Replica) -> T) -> Option<T> {
+    pub(crate) fn act<T>(&mut self, id: VoterId, call: impl FnOnce(&mut Replica) -> T) -> Option<T> {
         let result = call(self.hosts.get_mut(&id)?.replica.as_mut()?);
         self.settle(id);
         Some(result)
     }
 
-    pub fn replica(&self, id: VoterId) -> &Replica {
+    pub(crate) fn replica(&self, id: VoterId) -> &Replica {
         self.hosts[&id].replica.as_ref().expect("the host is up")
     }
 
-    pub fn up(&self) -> Vec<VoterId> {
+    pub(crate) fn up(&self) -> Vec<VoterId> {
         self.hosts.iter().filter(|(_, host)| host.replica.is_some()).map(|(id, _)| *id).collect()
     }
 
     /// Who says it leads, highest term last.
-    pub fn leaders(&self) -> Vec<VoterId> {
+    pub(crate) fn leaders(&self) -> Vec<VoterId> {
         let mut found: Vec<(u64, VoterId)> = self
             .hosts
             .iter()
@@ -177,7 +177,7 @@ impl Net {
     }
 
     /// Proposes the next operation; returns its number when it was taken.
-    pub fn propose(&mut self, id: VoterId) -> Option<u64> {
+    pub(crate) fn propose(&mut self, id: VoterId) -> Option<u64> {
         let op = self.next_op;
         let taken = self.act(id, |replica| replica.propose(op.to_le_bytes().to_vec()))?.is_ok();
         self.next_op += u64::from(taken);
@@ -185,7 +185,7 @@ impl Net {
     }
 
     /// Asks for a read; true when it was taken.
-    pub fn read(&mut self, id: VoterId) -> bool {
+    pub(crate) fn read(&mut self, id: VoterId) -> bool {
         let context = self.next_op;
         self.next_op += 1;
         let floor = self.ledger.committed();
@@ -200,7 +200,7 @@ impl Net {
     }
 
     /// Takes a snapshot of the host's state machine as it is.
-    pub fn snapshot(&mut self, id: VoterId) {
+    pub(crate) fn snapshot(&mut self, id: VoterId) {
         let host = &self.hosts[&id];
         let data: Vec<u8> = host.state.iter().flat_map(|op| op.to_le_bytes()).collect();
         let applied = host.applied;
@@ -210,18 +210,18 @@ impl Net {
         });
     }
 
-    pub fn cut(&mut self, a: VoterId, b: VoterId) {
+    pub(crate) fn cut(&mut self, a: VoterId, b: VoterId) {
         self.cuts.insert((a, b));
         self.cuts.insert((b, a));
     }
 
-    pub fn isolate(&mut self, id: VoterId) {
+    pub(crate) fn isolate(&mut self, id: VoterId) {
         for other in self.hosts.keys().copied().collect::<Vec<_>>() {
             self.cut(id, other);
         }
     }
 
-    pub fn tick(&mut self) {
+    pub(crate) fn tick(&mut self) {
         self.now += 1;
         self.deliver();
         for id in self.up() {
@@ -232,14 +232,14 @@ impl Net {
         self.deliver();
     }
 
-    pub fn run(&mut self, ticks: u64) {
+    pub(crate) fn run(&mut self, ticks: u64) {
         for _ in 0..ticks {
             self.tick();
         }
     }
 
     /// Ticks until `done`, at most `limit` times; true when it was reached.
-    pub fn run_until(&mut self, limit: u64, done: impl Fn(&Net) -> bool) -> bool {
+    pub(crate) fn run_until(&mut self, limit: u64, done: impl Fn(&Net) -> bool) -> bool {
         for _ in 0..limit {
             if done(self) {
                 return true;
@@ -250,13 +250,13 @@ impl Net {
     }
 
     /// Ticks until somebody leads; panics when nobody does.
-    pub fn elect(&mut self) -> VoterId {
+    pub(crate) fn elect(&mut self) -> VoterId {
         assert!(self.run_until(400, |net| !net.leaders().is_empty()), "nobody leads after 400 ticks");
         *self.leaders().last().expect("just seen")
     }
 
     /// Injects a message as if it had arrived.
-    pub fn inject(&mut self, message: RaftMessage) {
+    pub(crate) fn inject(&mut self, message: RaftMessage) {
         self.act(message.to, |replica| replica.receive(message).is_ok());
     }
 

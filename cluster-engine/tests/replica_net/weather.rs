@@ -16,7 +16,7 @@ const MOST_HOSTS: usize = 7;
 
 /// The clusters that are stormed, by seed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Shape {
+pub(crate) enum Shape {
     Three,
     Five,
     TwoAndWitness,
@@ -40,15 +40,15 @@ const WITNESS: VoterId = VoterId(9);
 
 /// What a run was like.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub struct Summary {
-    pub trace: u64,
-    pub committed: u64,
-    pub reads: u64,
-    pub terms: usize,
-    pub installs: u64,
-    pub crashes: u64,
-    pub changes: u64,
-    pub settled_after: u64,
+pub(crate) struct Summary {
+    pub(crate) trace: u64,
+    pub(crate) committed: u64,
+    pub(crate) reads: u64,
+    pub(crate) terms: usize,
+    pub(crate) installs: u64,
+    pub(crate) crashes: u64,
+    pub(crate) changes: u64,
+    pub(crate) settled_after: u64,
 }
 
 /// Everything drawn for one seed.
@@ -106,7 +106,7 @@ struct Storm {
 }
 
 /// Runs one seed. The error says what was broken and under which settings.
-pub fn run(seed: u64, sabotage: Sabotage) -> Result<Summary, String> {
+pub(crate) fn run(seed: u64, sabotage: Sabotage) -> Result<Summary, String> {
     let mut dice = Dice::new(seed ^ 0x5eed);
     let settings = Settings::draw(seed, &mut dice);
     let described = format!("{settings:?}");

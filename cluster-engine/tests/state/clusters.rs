@@ -68,6 +68,7 @@ impl Cluster {
         let id = RequestId { node: NodeId(1), incarnation: 7, sequence: self.requests };
         let proposals = vec![Proposal { id, done_below: self.requests, command }];
         let applied = self.state.apply(self.state.applied + 1, &LogBatch { at: self.now, proposals });
+        self.state.check().expect("every entry leaves a consistent state");
         self.told.extend(applied.notices.into_iter().map(Arc::unwrap_or_clone));
         applied.outcomes.into_iter().next().expect("one proposal, one outcome").1
     }

@@ -234,6 +234,32 @@ fn with_witness() -> Cluster {
 }
 
 #[test]
+fn a_group_cannot_be_deleted_with_the_quorum_resource_in_it() {
+    let mut cluster = with_witness();
+    let refusal = cluster.ask(Command::DeleteGroup { group: Guid(0x30), force: true }).expect_err("a refusal");
+    assert_eq!(refusal.code, code::ERROR_QUORUM_RESOURCE, "as for deleting the resource itself");
+    assert!(!cluster.state.groups[&Guid(0x30)].deleting);
+}
+
+#[test]
+fn a_group_that_is_being_deleted_takes_no_resource_and_gives_no_witness() {
+    let mut cluster = shop(1, &["n1"]);
+    let (group, disk, application) = (Guid(0x30), Guid(0x31), Guid(0x32));
+    cluster.resource(disk.0, group, "Disk", "Physical Disk");
+    cluster.resource(application.0, Guid(0x10), "Spare", "Generic Application");
+    cluster.must(Command::OnlineResource { resource: disk });
+    obey(&mut cluster);
+    assert_eq!(cluster.must(Command::DeleteGroup { group, force: true }), Answer::Pending);
+    let refusal = cluster.ask(Command::ChangeResourceGroup { resource: application, group }).expect_err("a refusal");
+    assert_eq!(refusal.code, code::ERROR_RESOURCE_NOT_AVAILABLE);
+    let witness =
+        Command::SetQuorum { resource: Some(disk), kind: Witness::Disk, size: HYBRID_SIZE, path: String::new() };
+    assert!(cluster.ask(witness).is_err());
+    obey(&mut cluster);
+    assert!(!cluster.state.groups.contains_key(&group) && cluster.state.resources.contains_key(&application));
+}
+
+#[test]
 fn what_cannot_be_is_refused_as_a_whole_and_changes_nothing() {
     let mut cluster = shop(1, &["n1", "n2", "n3"]);
     let (web, ip, site) = (Guid(0x10), Guid(0x11), Guid(0x12));

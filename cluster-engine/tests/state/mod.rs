@@ -2,6 +2,7 @@
 
 mod affinity;
 mod capacity;
+mod check;
 mod clusters;
 mod correction;
 mod every_kind;

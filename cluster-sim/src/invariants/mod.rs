@@ -1,6 +1,7 @@
 //! The invariants, one per file, each stated in a sentence. Checked after every step of a storm.
 
 pub mod acknowledged_is_kept;
+pub mod changes_notified;
 pub mod dependency_order;
 pub mod heals;
 pub mod majority_keeps;
@@ -98,6 +99,7 @@ impl Invariants {
         let look = Look { world, facts, seen, only: world.machines.get(&world.stepped).filter(|_| is_one_step) };
         self.one_host.check(look)?;
         self.same_state.check(look)?;
+        changes_notified::check(look)?;
         quorum_first::check(look)?;
         self.one_quorum.check(look)?;
         dependency_order::check(look)?;

@@ -6,7 +6,8 @@ use cluster_engine::{Guid, Millis, NodeId, Time};
 use super::{Broken, Look};
 use crate::world::facts::Fact;
 
-/// With more resources a step looks only at the groups in which it has called something, and all are looked at every so often.
+/// With more resources and [`Replicas::Shared`](crate::world::Replicas::Shared), a step checks only the groups in which it has
+/// called something, and all groups are checked at the interval [`EVERY`].
 const FEW: usize = 100;
 const EVERY: Millis = Millis(200);
 
@@ -29,7 +30,7 @@ impl OneHost {
         }
         let mut hosts: VecMap<Guid, NodeId> = VecMap::new();
         let groups = world.newest_state();
-        self.has_many = groups.is_some_and(|state| state.resources.len() > FEW);
+        self.has_many = world.shares_state() && groups.is_some_and(|state| state.resources.len() > FEW);
         let called = groups.filter(|_| self.has_many && world.now < self.next_whole_look).map(|state| {
             let group =
                 |fact: &Fact| if let Fact::Called(called) = fact { state.groups.get(&called.group) } else { None };

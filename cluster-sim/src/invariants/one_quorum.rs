@@ -46,7 +46,7 @@ impl OneQuorum {
                         return Err(Broken::new("one_quorum", text));
                     }
                 }
-                Fact::Asked { .. } | Fact::Called(_) => {}
+                Fact::Asked { .. } | Fact::Called(_) | Fact::Applied { .. } | Fact::Updated { .. } => {}
             }
         }
         Ok(())

@@ -17,8 +17,8 @@ const STYLE: &str = include_str!("page.css");
 /// Stands in place of a picture until it is drawn.
 const NO_SCRIPT: &str = "The picture needs JavaScript. The table below has all that happened.";
 /// Stands in place of a picture that nobody can draw.
-const NOT_BUILT: &str = "There is no picture, because this program was built without Node.js and so without the dashboard. \
-    The table below has all that happened. For the picture install Node.js 20 or newer and build again.";
+const NOT_BUILT: &str = "There is no picture, because this program was built without the dashboard. \
+    The table below has all that happened. For the picture, run `cargo xtask web` and build again.";
 
 /// The dashboard's built rendering assets: `report.js` and `report.css`.
 #[derive(Clone, Debug, PartialEq, Eq)]

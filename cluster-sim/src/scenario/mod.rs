@@ -46,7 +46,9 @@ pub use stage::{Stage, play};
 
 use entry::Entry;
 use opening::Opening;
-use script::Script;
+use script::{Preparation, Script, StepKind};
+
+use crate::Replicas;
 
 /// A scenario file is not longer than this, in bytes.
 pub const SCENARIO_BYTES: usize = 64 << 20;
@@ -136,6 +138,19 @@ pub fn read(text: &str) -> Result<Script, Vec<Failure>> {
     parse(golden::split(text).0)
 }
 
+/// Scenarios with more nodes or resources run with [`Replicas::Shared`]: checking every node's whole state after each
+/// entry takes time proportional to nodes x resources x entries.
+const INDEPENDENT_NODES: u32 = 16;
+const INDEPENDENT_RESOURCES: usize = 200;
+
+fn replicas_for(script: &Script) -> Replicas {
+    let kinds = || script.steps.iter().map(|step| &step.kind);
+    let resources = kinds().filter(|kind| matches!(kind, StepKind::Prepare(Preparation::Resource { .. }))).count();
+    let has_many_nodes = kinds()
+        .any(|kind| matches!(kind, StepKind::Prepare(Preparation::Nodes { count, .. }) if *count > INDEPENDENT_NODES));
+    if has_many_nodes || resources > INDEPENDENT_RESOURCES { Replicas::Shared } else { Replicas::Independent }
+}
+
 /// Plays the text of a scenario file in the simulated world and compares the log, if the file has one. The same text
 /// gives the same report on every machine. Called by the tests and by `cluster scenario run`.
 #[must_use]
@@ -144,7 +159,7 @@ pub fn run(text: &str) -> Report {
         Ok(script) => script,
         Err(failures) => return Report::unreadable(failures),
     };
-    let mut stage = Simulated::default();
+    let mut stage = Simulated::new(replicas_for(&script));
     let failures = play(&script, &mut stage);
     let mut report = Report::of(failures, &stage);
     let (script_text, expected) = golden::split(text);

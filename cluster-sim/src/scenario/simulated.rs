@@ -17,7 +17,7 @@ use super::stage::{Stage, in_words};
 use crate::device::{DISK_TYPE, SHARE_TYPE, Terms};
 use crate::invariants::{Broken, Invariants, acknowledged_is_kept};
 use crate::machine::Machine;
-use crate::world::{START, Seen, World};
+use crate::world::{Replicas, START, Seen, World};
 
 /// Steps of engines after which a story is too long.
 const STORY_STEPS: u64 = 20_000_000;
@@ -42,6 +42,7 @@ pub struct Simulated {
     pub(super) diary: Diary,
     opening: Option<Opening>,
     sabotage: EngineSabotage,
+    replicas: Replicas,
     replies: Vec<(u64, Result<Answer, NotDone>)>,
     writes: u32,
     /// What the client heard that wrote last.
@@ -160,6 +161,12 @@ impl Stage for Simulated {
 }
 
 impl Simulated {
+    /// A stage without a cluster yet. The default has [`Replicas::Independent`].
+    #[must_use]
+    pub fn new(replicas: Replicas) -> Simulated {
+        Simulated { replicas, ..Simulated::default() }
+    }
+
     /// With engine rules disabled, to test that the invariants detect it.
     #[doc(hidden)]
     #[must_use]
@@ -231,7 +238,7 @@ impl Simulated {
     // ---- preparations ----
 
     fn form(&mut self, count: u32, seed: u64, clock: Option<u32>, networks: u32) -> Result<(), String> {
-        let mut world = World::form_wired(seed, self.sabotage, networks);
+        let mut world = World::form_wired(seed, self.sabotage, networks, self.replicas);
         if let Some(minutes) = clock {
             world.now = next_clock(START, minutes);
         }

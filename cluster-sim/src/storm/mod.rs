@@ -26,7 +26,7 @@ use crate::invariants::{Broken, Invariants, heals};
 use crate::machine::{MAX_DRIFT, Machine};
 use crate::sabotage::Sabotage;
 use crate::store;
-use crate::world::{Weather, World};
+use crate::world::{Replicas, Weather, World};
 
 pub use self::act::{Act, Timed};
 pub use self::kind::{Kind, UnknownKind};
@@ -110,8 +110,8 @@ pub fn run(settings: Settings, sabotage: impl Into<Sabotage>, trace: bool) -> (O
 ///
 /// # Errors
 /// What went wrong.
-pub fn cluster(settings: &Settings) -> Result<World, Broken> {
-    let mut storm = Storm::new(settings, Sabotage::default(), false);
+pub fn cluster(settings: &Settings, replicas: Replicas) -> Result<World, Broken> {
+    let mut storm = Storm::new(settings, Sabotage::default(), replicas, false);
     storm.build(settings);
     match storm.broken {
         None => Ok(storm.world),
@@ -122,7 +122,7 @@ pub fn cluster(settings: &Settings) -> Result<World, Broken> {
 /// Runs a storm, with what is drawn from its seed or with these acts.
 #[must_use]
 pub fn play(settings: Settings, sabotage: Sabotage, acts: Option<&[Timed]>, trace: bool) -> Run {
-    let mut storm = Storm::new(&settings, sabotage, trace);
+    let mut storm = Storm::new(&settings, sabotage, Replicas::Independent, trace);
     let mut settled_after = 0;
     let mut done = Vec::new();
     storm.build(&settings);
@@ -152,9 +152,9 @@ pub fn play(settings: Settings, sabotage: Sabotage, acts: Option<&[Timed]>, trac
 }
 
 impl Storm {
-    fn new(settings: &Settings, sabotage: Sabotage, trace: bool) -> Storm {
+    fn new(settings: &Settings, sabotage: Sabotage, replicas: Replicas, trace: bool) -> Storm {
         Storm {
-            world: World::form_wired(settings.seed, sabotage, settings.networks),
+            world: World::form_wired(settings.seed, sabotage, settings.networks, replicas),
             invariants: Invariants::default(),
             broken: None,
             cast: Cast::default(),

@@ -5,7 +5,7 @@ use clusreg::VecMap;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::{HardState, SnapshotImage, Stored, Voters};
 use cluster_engine::state::{ClusterState, NodeState};
-use cluster_engine::{Millis, NodeId, Time};
+use cluster_engine::{ApplyMode, Millis, NodeId, Siblings, Time};
 
 use super::happenings::Happening;
 use super::{START, World};
@@ -18,15 +18,17 @@ const APART: u64 = 100;
 impl World {
     /// The members of the copy start one after the other; nodes that were down stay down. Resources are simulated, whatever their
     /// types, and so is the quorum resource, with an empty reservation and a store of the witness that knows the state.
+    /// The nodes run as [`Replicas::Shared`](super::Replicas::Shared).
     #[must_use]
     pub fn of_state(seed: u64, state: &ClusterState) -> World {
-        let mut world = World::empty(seed, Sabotage::default());
+        let siblings = Siblings::default();
+        let mut world = World::empty(seed, Sabotage::default(), ApplyMode::Shared(siblings.clone()));
         world.now = START.max(Time(state.at.0 + 1));
         let index = state.applied.max(1);
         // The cluster goes on; it does not start.
         let mut going_on = state.clone();
         going_on.later.cold.last_start = u64::MAX;
-        let data = world.siblings.write(going_on);
+        let data = siblings.write(going_on);
         let stored = |data: Bytes, voters: &Voters| Stored {
             hard: HardState { term: 1, vote: 0, commit: index },
             snapshot: SnapshotImage { index, term: 1, voters: voters.clone(), data },

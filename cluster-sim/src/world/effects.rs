@@ -5,6 +5,7 @@ use cluster_engine::replica::{EntryBody, Write};
 use cluster_engine::state::{ClusterState, LogBatch};
 use cluster_engine::{Effect, Event, Guid, Millis, NodeId, PeerBody, PeerMessage};
 
+use super::facts::Fact;
 use super::happenings::Happening;
 use super::hosted::HostedCall;
 use super::{Seen, World};
@@ -86,8 +87,18 @@ impl World {
                 assert!(notice.is_well_formed(), "{notice:?}");
                 self.seen.push(Seen::Notice { node: id, notice });
             }
-            // Simulated resources take no control codes.
-            Effect::Updated(_) => {}
+            Effect::Updated(_) if self.shares_state() => {}
+            Effect::Updated(update) => {
+                let mut deltas = update.deltas();
+                if self.sabotage.deltas_lost {
+                    deltas.pop();
+                }
+                self.facts.push(Fact::Updated { node: id, update, deltas });
+            }
+            Effect::Applied(state) => {
+                let lineage = self.machines[&id].lineage;
+                self.facts.push(Fact::Applied { node: id, lineage, state });
+            }
             // Nobody starts services here but the script.
             Effect::Unwell(_) => {}
             Effect::Stopped => {

@@ -3,9 +3,11 @@
 //! An invariant sees the world only between steps, so the world records what it would otherwise have to guess: what a
 //! node knew when it issued a call, and which entries became durable as committed.
 
+use std::sync::Arc;
+
 use cluster_engine::call::EntryPoint;
 use cluster_engine::replica::VoterId;
-use cluster_engine::state::{ClusterState, ResourceState};
+use cluster_engine::state::{ClusterState, Delta, Object, ResourceState, Update};
 use cluster_engine::{Guid, Lineage, NodeId};
 
 use super::World;
@@ -38,6 +40,10 @@ pub enum Fact {
     },
     /// A node leads.
     Leads { voter: VoterId, lineage: Lineage, term: u64 },
+    /// A node has this state after an entry or a snapshot.
+    Applied { node: NodeId, lineage: Lineage, state: Arc<ClusterState> },
+    /// A node would serve its notification ports with these deltas.
+    Updated { node: NodeId, update: Arc<Update>, deltas: Vec<(Object, Delta)> },
 }
 
 /// A call of Online or Offline, and what was true then.

@@ -102,6 +102,7 @@ impl World {
         self.queue.push(at, happening);
     }
 
+    #[expect(clippy::too_many_lines, reason = "one arm for each event")]
     pub(super) fn happen(&mut self, happening: Happening) {
         match happening {
             Happening::Message { from, to, message } => {

@@ -100,7 +100,7 @@ impl World {
             sabotage,
         };
         let now = machine.clock(self.now);
-        let engine = Engine::beside(Some(self.siblings.clone()), config, machine.stored.clone(), now);
+        let engine = Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
         machine.engine = Some(engine.expect("a store that the engine wrote makes sense"));
         self.step(id, Event::Tick);
     }

@@ -248,6 +248,7 @@ fn changes_print_what_they_came_to() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn quorum_is_shown_explained_and_set() {
     check_on(
         &Fake::with_witness(),

@@ -17,6 +17,7 @@ fn check(old: &str, present: &str) {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn old_lines_become_present_ones() {
     let table: &[(&str, &str)] = &[
         ("node", "node list"),

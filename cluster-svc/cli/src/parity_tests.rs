@@ -4,8 +4,6 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use clusreg::VecMap;
-use cluster_api::codes::events;
 use cluster_engine::state::kind_word;
 use cluster_engine::state::parity::{Support, TABLE};
 
@@ -14,12 +12,9 @@ use crate::legacy::lines;
 
 const HEAD: &str = "# How far this is a failover cluster
 
-Made from the tables of the code by a test (`cluster-svc/cli/src/parity_tests.rs`); a row that says that something works names the test or
-the scenario that fails without it.
+Made from the tables of the code by a test (`cluster-svc/cli/src/parity_tests.rs`). The events that Wolfden raises are
+in [events.md](events.md).
 ";
-
-/// What a service says that does not start.
-const SERVICE: &str = "cluster-svc/doors/src/service";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -30,7 +25,6 @@ fn the_page_says_what_the_code_says() {
     let mut text = HEAD.to_owned();
     properties(&mut text);
     types(&mut text);
-    told(&mut text);
     cmdlets(&mut text);
     old_lines(&mut text);
     let path = root().join("docs/parity.md");
@@ -42,12 +36,9 @@ fn the_page_says_what_the_code_says() {
 }
 
 fn properties(text: &mut String) {
-    let works = TABLE.iter().filter(|row| matches!(row.support, Support::Works(_))).count();
-    let _ = write!(
-        text,
-        "\n## Common properties\n{works} of {} have their effect. The others are checked, kept and returned as they were given.\n\n\
+    text.push_str(
+        "\n## Common properties\nThose without an effect are checked, kept and returned as they were given.\n\n\
          | object | property | effect |\n|---|---|---|\n",
-        TABLE.len()
     );
     for row in TABLE {
         let effect = match row.support {
@@ -74,28 +65,6 @@ fn types(text: &mut String) {
         let _ = writeln!(text, "| {name} | {why} |");
     }
     text.push_str("\nA type of another maker whose library is not here is played by `simulated.dll`.\n");
-}
-
-/// Which events occur, and in which file.
-fn told(text: &mut String) {
-    let mut places: VecMap<u32, String> = VecMap::new();
-    let libraries = ["clusres/src", "clusres/generic-service/src", "resmon/src"];
-    for folder in ["cluster-engine/src", "cluster-svc/node/src", SERVICE].into_iter().chain(libraries) {
-        look(&root().join(folder), folder, &mut places);
-    }
-    let known = events::ALL.iter().filter_map(|event| Some((event, places.get(&event.id)?)));
-    let known: Vec<_> = known.collect();
-    let _ = write!(
-        text,
-        "\n## Events\n{} of {} occur, with what they insert into their sentence as data (`Parameters` in REST). A service that does not start \
-         or cannot write any more answers nobody: its events stand in the cluster log of its node.\n\n\
-         | id | symbol | inserts | told by |\n|---|---|---|---|\n",
-        known.len(),
-        events::ALL.len()
-    );
-    for (event, place) in known {
-        let _ = writeln!(text, "| {} | {} | {} | {place} |", event.id, event.symbol, event.parameters.join("; "));
-    }
 }
 
 fn cmdlets(text: &mut String) {
@@ -133,33 +102,4 @@ fn old_lines(text: &mut String) {
 /// A bar would end the cell.
 fn in_a_cell(text: &str) -> String {
     text.replace('|', "\\|")
-}
-
-/// Finds `event(ID` of the engine, and `(event ID` in the words of libraries.
-fn look(folder: &Path, name: &str, places: &mut VecMap<u32, String>) {
-    let mut entries: Vec<_> = std::fs::read_dir(folder).expect("a folder of the project").flatten().collect();
-    entries.sort_by_key(std::fs::DirEntry::file_name);
-    for entry in entries {
-        let name = format!("{name}/{}", entry.file_name().to_string_lossy());
-        if entry.path().is_dir() {
-            look(&entry.path(), &name, places);
-            continue;
-        }
-        if name.ends_with("tests.rs") {
-            continue;
-        }
-        let source = std::fs::read_to_string(entry.path()).expect("a source file");
-        let code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
-        for line in code.take_while(|line| !line.contains("mod tests {")) {
-            for mark in ["event(", "event::<", "(event ", "explain(\""] {
-                for rest in line.split(mark).skip(1) {
-                    let digits = rest.trim_start_matches(|sign: char| mark == "explain(\"" && !sign.is_ascii_digit());
-                    let id: String = digits.chars().take_while(char::is_ascii_digit).collect();
-                    if let Ok(id) = id.parse() {
-                        places.entry(id).or_insert_with(|| name.clone());
-                    }
-                }
-            }
-        }
-    }
 }

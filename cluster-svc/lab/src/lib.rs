@@ -126,6 +126,9 @@ async fn until_told(options: LabOptions) -> Result<(), LabError> {
     };
     say!("Wolfden lab: {} at {}", lab.bench.names().join(", "), lab.url());
     say!("dashboard: {}", lab.dashboard());
+    if let Some(warning) = cluster_doors::api::missing_page_warning() {
+        say!("{warning}");
+    }
     say!("directory: {}", lab.bench.directory.display());
     for line in lab.bench.troubles() {
         say!("{line}");

@@ -3,6 +3,7 @@
 //! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the start, and from
 //! then on the monotonic clock counts. Displayed times always follow the wall clock, which can be adjusted and keeps
 //! running during sleep.
+#![expect(clippy::disallowed_methods, reason = "this is the clock")]
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 

@@ -31,6 +31,8 @@
 //!
 //! Clients (the API) see a [`NodeHandle`] and nothing else.
 #![forbid(unsafe_code)]
+// One clock: see clippy.toml.
+#![deny(clippy::disallowed_methods)]
 
 mod addresses;
 pub mod admission;

@@ -418,6 +418,8 @@ impl Node {
             Effect::Rejoin { lineage, via } => self.start_over(lineage, via),
             Effect::Notice(notice) => self.tell(notice),
             Effect::Updated(update) => self.tell_update(&update),
+            // Only simulated engines trace their states.
+            Effect::Applied(_) => {}
             Effect::Unwell(why) => self.unwell = Some(why),
             Effect::Stopped => self.phase = Phase::MonitorsEnding,
         }

@@ -243,6 +243,7 @@ pub struct NodeSetting {
 ///
 /// # Errors
 /// [`StartError`]; nothing was started.
+#[expect(clippy::too_many_lines, reason = "it only wires the parts together, without a branch to follow")]
 pub fn start(setting: NodeSetting) -> Result<(NodeHandle, impl Future<Output = Result<Ending, String>>), StartError> {
     let NodeSetting {
         folders,

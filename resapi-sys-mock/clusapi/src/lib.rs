@@ -14,6 +14,7 @@
 //! | `crypt` | encryption for `libresutils` |
 //!
 //! On Linux there is no kernel32: GetLastError, SetLastError, LocalAlloc and LocalFree are exported here as well.
+#![allow(unsafe_code, reason = "this is the C ABI")]
 #![warn(missing_docs)]
 
 pub mod batch;

@@ -16,6 +16,7 @@
 //! | `services` | service control manager functions (Windows builds only) |
 //! | `crypt` | what a resource keeps secret |
 //! | `outside` | shared volumes, which have only a documented error here |
+#![allow(unsafe_code, reason = "this is the C ABI")]
 #![warn(missing_docs)]
 
 pub mod crypt;

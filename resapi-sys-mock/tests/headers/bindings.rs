@@ -69,6 +69,7 @@ macro_rules! structures {
 }
 
 /// Facts about structures and what else is compared by hand.
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 pub(super) fn facts() -> Vec<Fact> {
     let mut facts = Vec::new();
     structures! { facts, real:

@@ -28,6 +28,7 @@ macro_rules! layout {
 }
 
 /// All facts of this file.
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 pub(super) fn facts() -> Vec<Fact> {
     let mut facts = Vec::new();
     layout! { facts,

@@ -1,4 +1,4 @@
-//! The numbers of the headers. Made from docs/reference/data/header-constants.csv by `cargo xtask tables`.
+//! The numbers of the headers. Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`.
 
 numbers! {
     CLCTL_UNKNOWN CLCTL_GET_CHARACTERISTICS CLCTL_GET_FLAGS CLCTL_GET_CLASS_INFO CLCTL_GET_REQUIRED_DEPENDENCIES

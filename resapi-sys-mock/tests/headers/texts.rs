@@ -1,4 +1,4 @@
-//! The texts of the headers. Made from docs/reference/data/header-constants.csv by `cargo xtask tables`.
+//! The texts of the headers. Made from docs/reference/data/header-constants.csv by `cargo xtask codegen`.
 
 texts! {
     CLOUD_WITNESS_CONTAINER_NAME CLUSREG_KEYNAME_OBJECTGUIDS CLUSREG_NAME_AFFINITYRULE_ENABLED

@@ -53,6 +53,7 @@ pub enum Outcome {
     Online,
     /// The resource went offline as requested.
     Offline,
+    /// The resource reported that it has failed.
     Failed,
     /// The entry point itself returned an error.
     Refused(u32),

@@ -122,7 +122,7 @@ pub(crate) fn compile(source: &str) -> PathBuf {
 
 /// Builds a cdylib of the workspace; cargo's own messages say where it is.
 fn cargo(what: &[&str]) -> PathBuf {
-    // test.sh has built everything together. For one package alone cargo would choose other features, and compile it twice.
+    // `cargo xtask ci` has built everything together. For one package alone cargo would choose other features, and compile it twice.
     if let Some(folder) = std::env::var_os("WOLFDEN_BUILT") {
         let name = what.last().expect("a package or an example").replace('-', "_");
         let folder = Path::new(&folder).join(if what.contains(&"--example") { "examples" } else { "" });

@@ -15,7 +15,7 @@ pub(super) const ROUND_TRIP: Neighbour = Neighbour {
 };
 
 /// So often; the middle one counts.
-const TIMES: usize = 200;
+const TIMES: usize = 1_000;
 /// About what a small change takes in a log.
 const BYTES: usize = 200;
 

@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use super::{Aim, Measured, Neighbour, Row, Scale, corosync, cpu_fields, etcd};
 use crate::ground::Ground;
-use crate::groups;
 use crate::lab::Lab;
+use crate::web_failover::{Death, outage};
+use crate::{groups, hundred_resources};
 
 /// Resources of a group.
 pub(super) const IN_A_GROUP: u32 = 20;
@@ -46,6 +47,34 @@ pub(super) const ROWS: &[Row] = &[
         ours: |_| with_resources(FEW, |lab, _| Ok(failover(lab))),
         neighbours: &[Neighbour { name: corosync::NAME, needs: corosync::NEEDS, measure: |_| corosync::failover(FEW) }],
         aim: Aim::Times(0.1),
+    },
+    Row {
+        name: "outage for a web client when the owner is killed, detection time 1 s",
+        unit: "s",
+        ours: |_| Ok(outage(false, Death::Button).as_secs_f64()),
+        neighbours: &[],
+        aim: Aim::AtMost(1.5),
+    },
+    Row {
+        name: "the same when the owner leads the log",
+        unit: "s",
+        ours: |_| Ok(outage(true, Death::KillNine).as_secs_f64()),
+        neighbours: &[],
+        aim: Aim::AtMost(1.5),
+    },
+    Row {
+        name: "restart of a lab until its 100 resources are online",
+        unit: "s",
+        ours: |_| after_restart(|_, took| took.as_secs_f64()),
+        neighbours: &[],
+        aim: Aim::AtMost(3.0),
+    },
+    Row {
+        name: "anonymous memory of all its processes",
+        unit: "MiB",
+        ours: |_| after_restart(|lab, _| memory(lab)),
+        neighbours: &[],
+        aim: Aim::AtMost(55.0),
     },
     Row {
         name: "CPU of 3 idle nodes",
@@ -113,6 +142,21 @@ fn failover(lab: &Lab) -> f64 {
     lab.press(lost, "kill");
     until_online(lab, Some(lost));
     begun.elapsed().as_secs_f64() - detection
+}
+
+fn after_restart(measure: impl FnOnce(&Lab, Duration) -> f64) -> Measured {
+    let ground = Ground::new();
+    let (lab, took) = hundred_resources::restart(&ground);
+    let measured = measure(&lab, took);
+    lab.end();
+    Ok(measured)
+}
+
+/// Of the lab, its services and their monitors, in MiB, once health checks have run.
+fn memory(lab: &Lab) -> f64 {
+    std::thread::sleep(SETTLE + Duration::from_secs(1));
+    let ours = lab.processes().into_iter().filter(|process| process.is_ours());
+    ours.filter_map(|process| process.memory()).map(|(_, anonymous_kib)| anonymous_kib as f64 / 1024.0).sum()
 }
 
 fn idle(nodes: u32, scale: Scale) -> Measured {

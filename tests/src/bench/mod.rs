@@ -1,8 +1,9 @@
 //! `cargo xtask bench`: how fast Wolfden is, beside programs that do the same.
 //!
 //! A row is one thing that is measured, in a file of its own idea. Ours and the neighbours take turns within one run, so that they meet
-//! the same machine; the middle one of several rounds counts. A neighbour that is not installed is named and left out.
+//! the same machine; the median of three rounds counts. A neighbour that is not installed is named and left out.
 
+mod calls;
 mod clients;
 mod corosync;
 mod etcd;
@@ -10,6 +11,7 @@ mod floor;
 mod growth;
 mod labs;
 mod pacemaker;
+mod page;
 mod plot;
 mod report;
 mod simulated;
@@ -17,15 +19,14 @@ mod writes;
 
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 pub use growth::grow;
-pub use report::{Kept, markdown, to_json, worse};
+pub use report::{markdown, to_json};
 
 /// How much is done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scale {
-    /// Less of everything, for CI.
+    /// Smaller sizes, to try it out.
     pub is_quick: bool,
 }
 
@@ -33,11 +34,6 @@ impl Scale {
     /// A size that is smaller in a quick run.
     fn of(self, full: u32, quick: u32) -> u32 {
         if self.is_quick { quick } else { full }
-    }
-
-    /// A neighbour that takes longer has one turn.
-    fn long(self) -> Duration {
-        Duration::from_secs(if self.is_quick { 6 } else { 60 })
     }
 }
 
@@ -100,7 +96,7 @@ pub struct Outcome {
 /// Everything that is measured.
 #[must_use]
 pub fn rows() -> Vec<Row> {
-    [simulated::ROWS, labs::ROWS, writes::ROWS].concat()
+    [simulated::ROWS, labs::ROWS, writes::ROWS, calls::ROWS, page::ROWS].concat()
 }
 
 impl Outcome {
@@ -111,14 +107,8 @@ impl Outcome {
         let mut others = vec![Vec::new(); row.neighbours.len()];
         for _ in 0..ROUNDS {
             ours.push((row.ours)(scale));
-            let mut is_long = false;
             for (neighbour, measured) in row.neighbours.iter().zip(&mut others) {
-                let begun = Instant::now();
                 measured.push(neighbour.measure(scale));
-                is_long |= begun.elapsed() > scale.long();
-            }
-            if is_long {
-                break;
             }
         }
         let named = row.neighbours.iter().map(|neighbour| neighbour.name);
@@ -134,7 +124,7 @@ impl Outcome {
         ratio.is_finite().then_some(ratio)
     }
 
-    /// Is the aim reached? `None`: it cannot be told. A quick run has other sizes and another build than the aims speak of.
+    /// Is the aim reached? `None`: it cannot be told. A quick run has other sizes than the aims speak of.
     #[must_use]
     pub fn is_reached(&self) -> Option<bool> {
         let ours = *self.ours.as_ref().ok().filter(|_| !self.scale.is_quick)?;
@@ -163,14 +153,11 @@ impl Neighbour {
     }
 }
 
-/// The middle one; the first trouble when nothing was measured.
+/// The median, or the first error: leaving out a failed round would flatter the result.
 fn middle(all: Vec<Measured>) -> Measured {
-    let mut good: Vec<f64> = all.iter().filter_map(|one| one.as_ref().ok().copied()).collect();
-    good.sort_by(f64::total_cmp);
-    match good.get(good.len() / 2) {
-        Some(middle) => Ok(*middle),
-        None => all.into_iter().next().unwrap_or_else(|| Err("not measured".to_owned())),
-    }
+    let mut all = all.into_iter().collect::<Result<Vec<f64>, String>>()?;
+    all.sort_by(f64::total_cmp);
+    all.get(all.len() / 2).copied().ok_or_else(|| "not measured".to_owned())
 }
 
 fn is_installed(program: &str) -> bool {

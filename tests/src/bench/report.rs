@@ -1,18 +1,11 @@
-//! What a run found: a table for people, JSON for programs, and whether it is worse than what is kept.
+//! What a run found: a table for people, and JSON for programs.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
 use super::plot::short;
 use super::{Aim, Measured, Outcome};
-
-/// A ratio may be so many times what it was.
-const ALLOWED: f64 = 1.3;
-
-/// Ratios by the names of their rows, as the repository keeps them.
-pub type Kept = BTreeMap<String, f64>;
 
 /// The table.
 #[must_use]
@@ -80,17 +73,6 @@ pub fn to_json(outcomes: &[Outcome], machine: &str) -> Value {
     json!({ "machine": machine, "rows": rows.collect::<Vec<_>>() })
 }
 
-/// The rows whose ratio has become worse than is allowed, in words.
-#[must_use]
-pub fn worse(outcomes: &[Outcome], kept: &Kept) -> Vec<String> {
-    let compare = |outcome: &Outcome| {
-        let (now, before) = (outcome.ratio()?, *kept.get(outcome.row.name)?);
-        (now > before * ALLOWED)
-            .then(|| format!("{}: the ratio is {}, and was {}", outcome.row.name, ratio(now), ratio(before)))
-    };
-    outcomes.iter().filter_map(compare).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::{Row, Scale};
@@ -102,19 +84,16 @@ mod tests {
     }
 
     #[test]
-    fn a_ratio_that_got_worse_is_told_and_a_missing_neighbour_is_named() {
-        let kept = Kept::from([("a write".to_owned(), 1.0)]);
+    fn the_table_has_ratios_and_names_a_missing_neighbour() {
         let slow = outcome(Ok(2.8), vec![("etcd", Ok(2.0)), ("gone", Err("not installed".into()))], "ms");
         assert_eq!(slow.ratio(), Some(1.4));
-        assert_eq!(worse(std::slice::from_ref(&slow), &kept), ["a write: the ratio is 1.40, and was 1.00"]);
         let table = markdown(&[slow], "a machine");
         assert!(table.contains("etcd: 2.00, gone: not installed | 1.40 | ratio at most 1: **no**"), "{table}");
         // More writes per second are better.
         let fast = outcome(Ok(2_800.0), vec![("etcd", Ok(2_000.0))], "writes/s");
-        assert!(worse(std::slice::from_ref(&fast), &kept).is_empty());
         assert_eq!(fast.is_reached(), Some(true));
         assert_eq!(Outcome { scale: Scale { is_quick: true }, ..fast }.is_reached(), None);
-        // The kept ratio is one to the first neighbour, so no other stands in for it.
+        // The ratio is one to the first neighbour, so no other stands in for it.
         let alone = outcome(Ok(1.0), vec![("gone", Err("not installed".into())), ("a sync", Ok(0.1))], "ms");
         assert_eq!((alone.ratio(), alone.is_reached()), (None, None));
         assert_eq!(ratio(0.001_96), "0.0020");

@@ -25,7 +25,7 @@ pub(super) const ROWS: &[Row] = &[
         aim: Aim::AtMost(50.0),
     },
     Row {
-        name: "the same through `cluster scenario run`, every promise checked",
+        name: "the same through `cluster scenario run`, with shared states",
         unit: "ms CPU",
         ours: |scale| scenario(scale.of(1_000, 100)),
         neighbours: &[],
@@ -46,7 +46,7 @@ pub(super) const ROWS: &[Row] = &[
         aim: Aim::AtMost(200.0),
     },
     Row {
-        name: "virtual node-seconds per second of CPU, every promise checked",
+        name: "virtual node-seconds per second of CPU in a storm, all checks on",
         unit: "node-s/s",
         ours: speed,
         neighbours: &[],

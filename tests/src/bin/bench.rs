@@ -1,31 +1,31 @@
-//! `cargo xtask bench`: measures, and says what came of it.
-#![forbid(unsafe_code)]
+//! `cargo xtask bench`: measures and reports. A missed aim is shown in the table and is no failure.
 
 use std::path::Path;
 use std::process::ExitCode;
 
-use wolfden_tests::bench::{self, Kept, Outcome, Scale};
-use wolfden_tests::{IS_OPTIMIZED, programs};
+use clap::Parser;
+use wolfden_tests::bench::{self, Outcome, Scale};
+use wolfden_tests::programs;
 
-const USAGE: &str = "usage: cargo xtask bench [--quick] [--keep] [--dev] [WORD...]
-  --quick   less of everything; fails when a ratio is 30 % worse than the one that the repository keeps
-  --keep    this run is the one that the repository keeps, and that README.md quotes
-  --dev     the dev profile, to try it out
-  WORD      only rows with one of these words in their name";
-/// So often a row that is slower than before is measured again. The pace of a processor alone makes two runs in five look slower.
-const SECOND_LOOKS: u32 = 7;
 /// What stands around the table in README.md.
 const MARKS: [&str; 2] = ["<!-- bench -->\n", "<!-- /bench -->"];
 
+/// Measures Wolfden beside comparable programs. Each figure is the median of three rounds.
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask bench")]
+struct Options {
+    /// Only the rows with one of these words in their name
+    words: Vec<String>,
+    /// Smaller sizes, to which the aims do not apply
+    #[arg(long)]
+    quick: bool,
+    /// Put the table and the plot into README.md
+    #[arg(long, conflicts_with_all = ["quick", "words"])]
+    keep: bool,
+}
+
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let (options, wanted): (Vec<&String>, Vec<&String>) = words.iter().partition(|word| word.starts_with("--"));
-    if options.iter().any(|option| !["--quick", "--keep"].contains(&option.as_str())) {
-        eprintln!("{USAGE}");
-        return ExitCode::FAILURE;
-    }
-    let has = |name: &str| options.iter().any(|option| *option == name);
-    match run(Scale { is_quick: has("--quick") }, has("--keep"), &wanted) {
+    match run(&Options::parse()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(problem) => {
             eprintln!("bench: {problem}");
@@ -34,54 +34,41 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(scale: Scale, keeps: bool, wanted: &[&String]) -> Result<(), String> {
-    if keeps && !(IS_OPTIMIZED && wanted.is_empty()) {
-        return Err("only a whole run of the release profile is kept".to_owned());
+fn run(options: &Options) -> Result<(), String> {
+    if cfg!(debug_assertions) {
+        return Err("this is not a release build; run `cargo xtask bench`".to_owned());
     }
-    let is_wanted = |row: &bench::Row| wanted.is_empty() || wanted.iter().any(|word| row.name.contains(word.as_str()));
+    let scale = Scale { is_quick: options.quick };
+    let is_wanted = |row: &bench::Row| options.words.is_empty() || options.words.iter().any(|w| row.name.contains(w));
     let mut outcomes = Vec::new();
     for row in bench::rows().into_iter().filter(is_wanted) {
         eprintln!("measuring: {}", row.name);
         outcomes.push(Outcome::of(row, scale));
     }
-    let machine = if scale.is_quick { format!("{}, less of everything", machine()) } else { machine() };
+    if outcomes.is_empty() {
+        return Err(format!("no row has any of {:?} in its name; README.md lists the rows", options.words));
+    }
+    let machine = if scale.is_quick { format!("{}, smaller sizes", machine()) } else { machine() };
     let table = bench::markdown(&outcomes, &machine);
     println!("{table}");
     let folder = programs::root().join("target/bench");
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     write(&folder.join("bench.md"), &table)?;
     write(&folder.join("bench.json"), &format!("{:#}\n", bench::to_json(&outcomes, &machine)))?;
-    let kept = programs::root().join(if scale.is_quick { "tests/bench/quick.json" } else { "tests/bench/full.json" });
-    if wanted.is_empty() {
+    if options.words.is_empty() {
         eprintln!("measuring: growth");
         let (picture, troubles) = bench::grow(scale);
         troubles.iter().for_each(|trouble| eprintln!("not measured: {trouble}"));
         write(&folder.join("growth.svg"), &picture)?;
-        if keeps && !scale.is_quick {
+        if options.keep {
             write(&programs::root().join("docs/images/growth.svg"), &picture)?;
             quote(&table)?;
         }
     }
-    println!("{} has bench.md, bench.json and growth.svg", folder.display());
-    if keeps {
-        let ratios: Kept = outcomes.iter().filter_map(|one| Some((one.row.name.to_owned(), one.ratio()?))).collect();
-        return write(&kept, &format!("{:#}\n", serde_json::json!(ratios)));
+    println!("The results are in {}", folder.display());
+    match outcomes.iter().find(|outcome| outcome.ours.is_err()) {
+        Some(outcome) => Err(format!("not measured: {}", outcome.row.name)),
+        None => Ok(()),
     }
-    let Ok(text) = std::fs::read_to_string(&kept) else {
-        println!("nothing is kept to compare with; --keep keeps a run");
-        return Ok(());
-    };
-    let before: Kept = serde_json::from_str(&text).map_err(|error| format!("{}: {error}", kept.display()))?;
-    if !IS_OPTIMIZED {
-        return Ok(());
-    }
-    // Others use the machine as well: only what is slower each time has become slower.
-    for _ in 0..SECOND_LOOKS {
-        outcomes.retain(|one| !bench::worse(std::slice::from_ref(one), &before).is_empty());
-        outcomes = outcomes.into_iter().map(|one| Outcome::of(one.row, scale)).collect();
-    }
-    let worse = bench::worse(&outcomes, &before);
-    if worse.is_empty() { Ok(()) } else { Err(format!("slower than before:\n{}", worse.join("\n"))) }
 }
 
 /// Puts the table into README.md.
@@ -109,6 +96,5 @@ fn machine() -> String {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let today = std::process::Command::new("date").arg("+%Y-%m-%d").output().ok();
     let today = today.and_then(|output| String::from_utf8(output.stdout).ok()).unwrap_or_default();
-    let profile = if IS_OPTIMIZED { "" } else { ", **not optimized**" };
-    format!("{cores} cores of {model}, {}{profile}", today.trim())
+    format!("{cores} cores of {model}, {}", today.trim())
 }

@@ -3,7 +3,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use std::time::Instant;
 
 use wolfden_tests::ground::Ground;
 use wolfden_tests::lab::Lab;
@@ -71,10 +70,8 @@ impl Installed {
         let blocks = blocks(&text(&format!("docs/authors/{guide}.md")), "sh");
         assert!(blocks.len() >= least, "only {} blocks were found in {guide}", blocks.len());
         let script = blocks.concat().replace("/tmp/", &format!("{}/", self.ground.path().display()));
-        let begin = Instant::now();
         let output = self.run(guide, &script);
         assert!(output.status.success(), "{guide}: {}\n{script}\n{}", output.status, said(&output));
-        println!("figure: the guide {guide} takes {} s", begin.elapsed().as_secs());
     }
 }
 

@@ -1,29 +1,16 @@
 //! The page in a real browser: against a real lab with the sample groups, without any service, and with many of everything. The
 //! steps are in `web-ui/e2e`.
 
-use std::io::Read;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Stdio;
 
 use serde_json::Value;
+use wolfden_tests::browser::{self, run, watched};
 use wolfden_tests::ground::Ground;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::machines::{self, Network};
 use wolfden_tests::{figure, missing, programs};
 
 use super::another_secret;
-
-/// How long all steps may take together.
-const LIMIT: Duration = Duration::from_secs(600);
-/// Where a browser usually is; the variable CHROMIUM goes before.
-const BROWSERS: [&str; 5] = [
-    "/usr/bin/chromium",
-    "/usr/bin/chromium-browser",
-    "/usr/bin/google-chrome",
-    "/usr/bin/google-chrome-stable",
-    "/snap/bin/chromium",
-];
 
 #[test]
 fn the_dashboard_shows_and_drives_a_demo() {
@@ -32,12 +19,8 @@ fn the_dashboard_shows_and_drives_a_demo() {
     }
     let ground = Ground::new();
     let lab = Lab::demo(&ground);
-    // Other tests want the processor too; alone a newcomer has to have his answer after 20 s.
-    let text = run(&ground, "dashboard.mjs", &[("WOLFDEN_URL", lab.dashboard()), ("WOLFDEN_NEWCOMER_MS", "60000")]);
+    let text = run(&ground, "dashboard.mjs", &[("WOLFDEN_URL", lab.dashboard())]);
     summary("dashboard in a browser", &text);
-    if let Some(line) = text.lines().find(|line| line.contains("a newcomer: ")) {
-        figure(line.trim());
-    }
     lab.end();
 }
 
@@ -46,21 +29,17 @@ fn without_a_service_the_page_is_a_playground() {
     if !has_browser() {
         return;
     }
-    // Other tests want the processor too; alone it has to be 500.
-    let text = run(&Ground::new(), "playground.mjs", &[("WOLFDEN_PAINT_MS", "2000")]);
+    let text = run(&Ground::new(), "playground.mjs", &[]);
     summary("playground in a browser", &text);
-    let paint = text.lines().find(|line| line.contains("first paint")).expect("it is measured");
-    figure(&format!("playground: {}", paint.trim()));
 }
 
 #[test]
-fn the_page_keeps_up_with_a_crowd() {
+fn the_page_draws_a_partition_among_64_nodes_and_1000_groups() {
     if !has_browser() {
         return;
     }
-    // Other tests want the processor too; alone it has to be 30.
-    let text = run(&Ground::new(), "crowd.mjs", &[("WOLFDEN_FRAMES", "8")]);
-    figure(&format!("the page: {}", text.lines().find(|line| line.contains("frames/s")).expect("it is measured")));
+    // The script fails on a wrong picture or an error in the page. Its frame rate is for the benchmark.
+    let _ = run(&Ground::new(), "crowd.mjs", &[]);
 }
 
 /// The link that `cluster --cluster https://... dashboard` prints, on a computer that is no node.
@@ -90,31 +69,8 @@ fn the_dashboard_of_a_cluster_on_the_network_opens_over_https() {
     summary("dashboard over https", &text);
 }
 
-/// Is there everything that it takes? Says what is missing.
 fn has_browser() -> bool {
-    let named = std::env::var_os("CHROMIUM").is_some_and(|path| Path::new(&path).exists());
-    let lacks = if !named && !BROWSERS.iter().any(|path| Path::new(path).exists()) {
-        "chromium"
-    } else if Command::new("node").arg("--version").output().is_err() {
-        "node"
-    } else if !programs::root().join("web-ui/node_modules/playwright-core").exists() {
-        "playwright-core (npm ci in web-ui)"
-    } else {
-        return true;
-    };
-    missing(lacks);
-    false
-}
-
-/// Runs a script of `web-ui/e2e` to its good end, and returns what it printed.
-fn run(ground: &Ground, script: &str, variables: &[(&str, &str)]) -> String {
-    let mut command = Command::new("node");
-    command.arg(format!("e2e/{script}")).current_dir(programs::root().join("web-ui")).envs(variables.iter().copied());
-    // What the browser writes goes with the ground.
-    command.env("TMPDIR", ground.path()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let (is_good, text) = watched(command.spawn().expect("node can be started"));
-    assert!(is_good, "{text}");
-    text
+    browser::missing_tool().inspect(|tool| missing(tool)).is_none()
 }
 
 /// The count of the steps: all have passed.
@@ -122,34 +78,6 @@ fn summary(what: &str, text: &str) {
     let summary = text.lines().rev().find(|line| line.contains(" passed, ")).expect("the steps are counted");
     figure(&format!("{what}: {summary}"));
     assert!(summary.ends_with(" 0 failed") && !summary.starts_with("0 "), "{text}");
-}
-
-/// Waits for the end of a process, not too long; the result is whether it ended well, and what it printed.
-fn watched(mut child: Child) -> (bool, String) {
-    let read = |from: Option<Box<dyn Read + Send>>| {
-        std::thread::spawn(move || {
-            let mut bytes = Vec::new();
-            // What cannot be read is missing in the message, nothing else.
-            let _ = from.map(|mut from| from.read_to_end(&mut bytes));
-            String::from_utf8_lossy(&bytes).into_owned()
-        })
-    };
-    let out = read(child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
-    let err = read(child.stderr.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
-    let begun = Instant::now();
-    let ended = loop {
-        match child.try_wait().expect("ours") {
-            Some(status) => break Some(status),
-            None if begun.elapsed() > LIMIT => {
-                child.kill().expect("ours");
-                child.wait().expect("ours");
-                break None;
-            }
-            None => std::thread::sleep(Duration::from_millis(50)),
-        }
-    };
-    let text = format!("{}{}", out.join().unwrap_or_default(), err.join().unwrap_or_default());
-    (ended.is_some_and(|status| status.success()), text)
 }
 
 /// Browsers ask for compressed answers. The lab's own events belong to these, too: without them a node that was killed looks as if it had

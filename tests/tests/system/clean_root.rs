@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use wolfden_tests::ground::Ground;
-use wolfden_tests::{IS_OPTIMIZED, figure, programs};
+use wolfden_tests::programs;
 
 use super::authors::{build_products, follow_in_an_empty_folder, said};
 use super::readme::{blocks, text};
@@ -47,12 +47,6 @@ const DEMO: &str = "cluster demo --port 0 > /tmp/demo.log 2>&1 &
 for _ in $(seq 600); do if grep -q Ctrl-C /tmp/demo.log; then break; fi; sleep 0.1; done
 grep -q Ctrl-C /tmp/demo.log || { cat /tmp/demo.log; exit 1; }
 ";
-
-/// How the script tells the time until the first test has passed: in seconds, and in seconds of the processors.
-const TIME: &str = "the first test has passed: ";
-
-/// The promise, in seconds.
-const LIMIT_S: u64 = 300;
 
 fn package(ground: &Ground) -> PathBuf {
     let file = ground.path().join("wolfden.deb");
@@ -100,25 +94,12 @@ if command -v cluster; then exit 1; fi
 dpkg --install /tmp/wolfden.deb
 mkdir /root/empty
 cd /root/empty
-TIMEFORMAT='{TIME}%0R %0U %0S'
-time {{
-{first}}}
-{DEMO}{rest}",
+{first}{DEMO}{rest}",
         source = source.display(),
         rest = rest.concat()
     );
     let output = run(&ground, &package, rust, &script);
     assert!(output.status.success(), "{guide}: {}\n{script}\n{}", output.status, said(&output));
-    let text = said(&output);
-    let times = text.lines().find_map(|line| line.strip_prefix(TIME)).expect("the script tells it");
-    let times: Vec<u64> = times.split(' ').map(|time| time.parse().expect("seconds")).collect();
-    let (seconds, work) = (times[0], times[1] + times[2]);
-    figure(&format!(
-        "{guide}: from an empty folder to a type that survives a failover in a test: {seconds} s, {work} s of the processors"
-    ));
-    // Eight other tests share the processors, so the elapsed time says little. The CPU time is what one free core would need.
-    let is_held = work < LIMIT_S || !IS_OPTIMIZED;
-    assert!(is_held, "the guide for {guide} takes {work} s of CPU time, not less than {LIMIT_S}");
 }
 
 #[test]

@@ -3,11 +3,10 @@
 
 use std::net::TcpListener;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rustix::process::{getpid, set_child_subreaper};
 use serde_json::{Value, json};
-use wolfden_tests::figure;
 use wolfden_tests::ground::Ground;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::programs;
@@ -23,26 +22,22 @@ fn write(lab: &Lab, number: u64) {
     lab.change("PUT", "/registry/Kept", json!({ "Values": [value] }));
 }
 
-/// Starts the lab; all its nodes are members and know everything that was written. The result is how long it took.
-fn up(ground: &Ground, written: usize) -> (Lab, Duration) {
-    let begun = Instant::now();
+/// Starts the lab; all its nodes are members and know everything that was written.
+fn up(ground: &Ground, written: usize) -> Lab {
     let lab = Lab::up(ground, 3);
     lab.until_within(AGAIN_LIMIT, "/cluster", |cluster| cluster["Quorate"] == true);
     lab.until_nodes(&ALL, "Up");
-    let took = begun.elapsed();
     for name in ALL {
         let knows = |key: &Value| key["Values"].as_array().map_or(0, Vec::len) == written;
         lab.node(name).until("/registry/Kept", |key| written == 0 || knows(key));
     }
-    assert!(took < AGAIN_LIMIT, "{took:?}");
-    (lab, took)
+    lab
 }
 
 #[test]
 fn a_lab_that_was_killed_has_quorum_again_each_time() {
     let ground = Ground::new();
-    let (mut lab, _) = up(&ground, 0);
-    let mut all = Vec::new();
+    let mut lab = up(&ground, 0);
     for round in 1..=ROUNDS {
         write(&lab, round);
         // Every third time the terminal is closed instead.
@@ -51,13 +46,8 @@ fn a_lab_that_was_killed_has_quorum_again_each_time() {
         } else {
             lab.leave()
         }
-        let (next, took) = up(&ground, usize::try_from(round).expect("few"));
-        all.push(took);
-        lab = next;
+        lab = up(&ground, usize::try_from(round).expect("few"));
     }
-    all.sort_unstable();
-    let [middle, worst] = [all.len() / 2, all.len() - 1].map(|at| all[at].as_millis());
-    figure(&format!("a lab that died is up again after {middle} ms (middle) and {worst} ms (worst) of {ROUNDS} times"));
     lab.end();
 }
 
@@ -75,14 +65,14 @@ fn addresses(ground: &Ground) -> Vec<String> {
 #[test]
 fn nodes_find_each_other_when_somebody_else_has_their_ports() {
     let ground = Ground::new();
-    let (lab, _) = up(&ground, 0);
+    let lab = up(&ground, 0);
     write(&lab, 1);
     lab.end();
 
     // Whoever has them takes every call and never says a word.
     let before = addresses(&ground);
     let thieves: Vec<TcpListener> = before.iter().map(|at| TcpListener::bind(at).expect("free now")).collect();
-    let (lab, _) = up(&ground, 1);
+    let lab = up(&ground, 1);
     let after = addresses(&ground);
     assert!(before.iter().all(|address| !after.contains(address)), "{before:?}, {after:?}");
     write(&lab, 2);
@@ -90,7 +80,7 @@ fn nodes_find_each_other_when_somebody_else_has_their_ports() {
     drop(thieves);
 
     // And some of them again, while the services of a lab that was killed are still ending.
-    let (lab, _) = up(&ground, 2);
+    let lab = up(&ground, 2);
     lab.leave();
     let thief = std::thread::spawn({
         let wanted = addresses(&ground).swap_remove(0);
@@ -100,7 +90,7 @@ fn nodes_find_each_other_when_somebody_else_has_their_ports() {
             }
         }
     });
-    let (lab, _) = up(&ground, 2);
+    let lab = up(&ground, 2);
     // The service that came back may have been quicker; then the thief gets it at the end.
     lab.end();
     drop(thief.join().expect("it gets its turn"));
@@ -112,21 +102,21 @@ fn a_frozen_service_that_a_dead_lab_has_left_is_no_obstacle() {
     // a frozen one.
     set_child_subreaper(Some(getpid())).expect("the system knows subreapers");
     let ground = Ground::new();
-    let (lab, _) = up(&ground, 0);
+    let lab = up(&ground, 0);
     write(&lab, 1);
     let frozen = lab.service_process("n2");
     lab.press("n2", "pause");
     lab.leave();
     let stat = std::fs::read_to_string(format!("/proc/{frozen}/stat")).expect("it is still there");
     assert!(stat.contains(") T "), "it is frozen: {stat}");
-    let (lab, _) = up(&ground, 1);
+    let lab = up(&ground, 1);
     lab.end();
 }
 
 #[test]
 fn a_second_lab_in_the_same_folder_is_refused_and_touches_nothing() {
     let ground = Ground::new();
-    let (lab, _) = up(&ground, 0);
+    let lab = up(&ground, 0);
     let before = lab.processes();
     let output = Command::new(programs::cluster())
         .args(["up", "--port", "0", "--dir"])

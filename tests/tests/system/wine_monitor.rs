@@ -1,28 +1,13 @@
 //! One Resource Monitor under Wine, with a test in the place of the Cluster service: the same library natively and as a DLL,
-//! events of the system, what a call costs, and what many cycles leave behind.
+//! events of the system, and what many cycles leave behind.
 
-use std::io::{Read, Write};
-use std::net::{TcpListener, TcpStream};
 use std::path::Path;
-use std::process::Child;
 use std::time::{Duration, Instant};
 
 use resmon::protocol::{Cause, EntryPoint, FromMonitor, LogComponent, Status};
 use wolfden_tests::ground::Ground;
 use wolfden_tests::lone_monitor::{Monitor, World};
 use wolfden_tests::{figure, programs, windows};
-
-/// Round trips of each kind in a block; kinds take turns, so that a busy moment of the machine meets both.
-const ROUNDS: usize = 100;
-const BLOCKS: usize = 20;
-/// How often what is measured may be disturbed by other programs of the machine.
-const TRIES: usize = 5;
-const ECHO_BYTES: usize = 64;
-
-fn median(mut times: Vec<Duration>) -> Duration {
-    times.sort_unstable();
-    times[times.len() / 2]
-}
 
 /// The library in C from one source: a life natively and a life under Wine, told alike.
 #[test]
@@ -32,7 +17,7 @@ fn the_same_source_lives_the_same_life_natively_and_under_wine() {
     let (native, dll) = (programs::c_library(&source, ground.path()), windows::c_dll(&source, ground.path()));
     let world = World::wake(&ground);
     let of_windows = life(world.monitor(), &dll);
-    let of_linux = life(world.native_monitor(), &native);
+    let of_linux = life(Monitor::native(&world.run_dir), &native);
     assert!(of_linux.iter().any(|line| line.contains("step 3 of 3")), "{of_linux:?}");
     assert_eq!(of_windows, of_linux);
 }
@@ -57,87 +42,6 @@ fn life(mut monitor: Monitor, library: &Path) -> Vec<String> {
         _ => None,
     };
     heard.into_iter().filter_map(line).collect()
-}
-
-#[test]
-fn a_call_into_a_dll_costs_at_most_two_round_trips_and_a_warm_monitor_answers_within_a_second() {
-    let ground = Ground::new();
-    let dll = windows::c_dll(&programs::root().join("examples/misbehave/misbehave.c"), ground.path());
-    let echo = windows::c_program(&programs::root().join("tests/fixtures/echo.c"), ground.path());
-    let world = World::wake(&ground);
-    let first_open = until_good(
-        |took| *took < Duration::from_secs(1),
-        || {
-            let begun = Instant::now();
-            let mut monitor = world.monitor();
-            monitor.open(1, "First", "Misbehave", &dll);
-            let took = begun.elapsed();
-            monitor.end();
-            took
-        },
-    );
-    let mut monitor = world.monitor();
-    monitor.open(1, "Calls", "Misbehave", &dll);
-    let mut echo = Echo::start(&world, &echo);
-    let is_cheap = |(raw, call): &(Duration, Duration)| *call <= *raw * 2;
-    let (raw, call) = until_good(is_cheap, || {
-        let (mut raw, mut calls) = (Vec::new(), Vec::new());
-        for _ in 0..BLOCKS {
-            raw.extend((0..ROUNDS).map(|_| echo.round_trip()));
-            calls.extend((0..ROUNDS).map(|_| monitor.round_trip(1)));
-        }
-        (median(raw), median(calls))
-    });
-    echo.end();
-    monitor.end();
-    figure(&format!("first Open of a warm monitor under Wine {} ms", first_open.as_millis()));
-    figure(&format!("round trip with Wine, p50: raw TCP {} us, into a DLL {} us", raw.as_micros(), call.as_micros()));
-    if wolfden_tests::IS_OPTIMIZED {
-        assert!(is_cheap(&(raw, call)), "a call takes {call:?}, a raw round trip {raw:?}");
-        assert!(first_open < Duration::from_secs(1), "{first_open:?}");
-    }
-}
-
-/// Measures until it is good, at most [`TRIES`] times.
-fn until_good<T>(is_good: impl Fn(&T) -> bool, mut measure: impl FnMut() -> T) -> T {
-    let mut measured = measure();
-    for _ in 1..TRIES {
-        if is_good(&measured) {
-            break;
-        }
-        measured = measure();
-    }
-    measured
-}
-
-/// A Windows program that sends back what it gets.
-struct Echo {
-    program: Child,
-    stream: TcpStream,
-}
-
-impl Echo {
-    fn start(world: &World, program: &Path) -> Echo {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let port = listener.local_addr().expect("bound").port();
-        let program = world.program(program, &[port.to_string()]);
-        let (stream, _) = listener.accept().expect("it connects");
-        stream.set_nodelay(true).expect("a socket");
-        Echo { program, stream }
-    }
-
-    fn round_trip(&mut self) -> Duration {
-        let mut bytes = [7_u8; ECHO_BYTES];
-        let begun = Instant::now();
-        self.stream.write_all(&bytes).expect("it listens");
-        self.stream.read_exact(&mut bytes).expect("it answers");
-        begun.elapsed()
-    }
-
-    fn end(mut self) {
-        drop(self.stream);
-        self.program.wait().expect("ours");
-    }
 }
 
 /// An event that a DLL made with CreateEvent: signalled while the resource is well it costs one question, and the end of the

@@ -5,6 +5,7 @@
 use clusreg::VecSet;
 use cluster_engine::state::ClusterState;
 use cluster_engine::{Change, Component, Level, LogPlace, Millis, NotDone, Notice, Processes, Subject, Time};
+use cluster_sim::Replicas;
 use cluster_sim::scenario::script::{Act, Condition, Fault, Moment, Script, ServiceFault, Step, StepKind};
 use cluster_sim::scenario::{self, Failure, Report, Simulated, Stage};
 use cluster_view::NoticeView;
@@ -78,7 +79,7 @@ impl Session {
     pub fn of_scenario(text: &str) -> Result<Session, Vec<Failure>> {
         let script = scenario::read(text)?;
         let begin = script.steps.iter().position(|step| step.kind == StepKind::Begin).map_or(0, |at| at + 1);
-        let mut stage = Simulated::default();
+        let mut stage = Simulated::new(Replicas::Shared);
         stage.listen();
         let opening = Script { story: Vec::new(), steps: script.steps[..begin].to_vec() };
         let failures = scenario::play(&opening, &mut stage);

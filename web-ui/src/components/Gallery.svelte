@@ -28,10 +28,8 @@
     </div>
     {#if !playground.isAlone}<button type="button" class="btn" onclick={() => (playground.isOpen = false)}>Close</button>{/if}
   </header>
-  {#if simulator.state === 'coming'}
-    <p role="status">The lessons appear here once <code class="mono">cargo demo</code> has built the simulator; see its terminal.</p>
-  {:else if simulator.state === 'missing'}
-    <p class="problem">The simulator is not part of this build. <code class="mono">rustup target add wasm32-unknown-unknown</code>, then build again.</p>
+  {#if !simulator.isThere}
+    <p class="problem">The simulator is not part of this build. Run <code class="mono">cargo xtask web</code>, then build again.</p>
   {:else}
     <h2>Quorum, in eight lessons</h2>
     <ol class="lessons">

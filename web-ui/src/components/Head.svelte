@@ -67,9 +67,7 @@
           {#if stopped.length > 1 || den.lab?.Links.some((link) => link.Cut || (link.CutOn ?? []).length > 0) || den.lab?.Nodes.some((node) => node.StorageCut)}<ActionButton action={healAll()} text="Repair everything" icon="heal" testid="heal-all" />{/if}
           {#if fresh !== null && motion(1) > 0}<button type="button" class="btn" data-testid="replay" title="The last incident once more, at half speed" onclick={() => replay(fresh.from, fresh.until)}><Icon name="retry" size={13} />Replay</button>{/if}
         {/if}
-        {#if simulator.state === 'coming'}
-          <span role="status">“What if” appears here once <code class="mono">cargo demo</code> has built the simulator; see its terminal.</span>
-        {:else if simulator.isThere && questions.length > 0 && (!sim.isOn || sim.isFromLive)}
+        {#if simulator.isThere && questions.length > 0 && (!sim.isOn || sim.isFromLive)}
           <span>What if</span>
           {#each questions as acts (acts.join())}
             <button type="button" class="btn what" class:asked={isAsked(acts)} disabled={sim.isBusy} data-testid="what-if-{acts[0]}" onclick={() => sim.whatIf(acts)}>{asked(acts)}?</button>

@@ -43,6 +43,7 @@ fn printed(line: &[&str]) -> String {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn a_table_that_a_person_can_read() {
     let check = |line: &[&str], expected: Expect| expected.assert_eq(&printed(line));
     check(
@@ -194,6 +195,7 @@ fn a_table_that_a_person_can_read() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn the_same_as_json() {
     expect![[r#"
         {

@@ -64,7 +64,7 @@ use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove
 
 pub use self::browser::{DashboardLink, link};
 pub use self::guard::{Guard, Visitor, readers};
-pub use self::page::{page_router, page_text};
+pub use self::page::{missing_page_warning, page_router, page_text};
 
 use self::backend::{Backend, Look};
 use self::current::Proof;

@@ -15,10 +15,6 @@ use super::refused::Refused;
 /// What the page's build has made, each file under its name and compressed where that makes it smaller. Empty when it was not built.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
-const SIMULATOR: &str = "engine.wasm";
-/// Set by `cargo demo`, which compiles the simulator into this file while the cluster is already running.
-const SIMULATOR_FILE: Option<&str> = option_env!("WOLFDEN_SIMULATOR_FILE");
-
 const UNKNOWN_TYPE: &str = "application/octet-stream";
 
 /// The page of the page: every address of the dashboard shows it.
@@ -30,10 +26,17 @@ const PAGE_POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-ev
     frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
 
 /// What stands in for the dashboard when it was not built.
-const PLAIN: &str = "<h1>Wolfden is running</h1><p>The dashboard is not part of this build, because it was built without Node.js. \
-To get it, install Node.js 20 or newer and build again: <code>cargo build</code>.</p>\
+const PLAIN: &str = "<h1>Wolfden is running</h1><p>This program was built without the dashboard. \
+To include it, run <code>cargo xtask web</code>, then build and start the program again. <code>cargo demo</code> does all three.</p>\
 <p>Everything works without it: <code>cluster status</code>, or the \
 <a href=\"/api/v1/openapi.json\">REST API</a>.</p>";
+
+/// The line to print beside a link to the dashboard if this program was built without it.
+#[must_use]
+pub fn missing_page_warning() -> Option<&'static str> {
+    let text = "This program was built without the dashboard. To include it, run `cargo xtask web` and build again.";
+    FILES.is_empty().then_some(text)
+}
 
 /// A text that the page's build has made, by its name; none when the page was not built.
 #[must_use]
@@ -59,14 +62,15 @@ async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if uri.path().starts_with(PREFIX) {
         return no_such_route(uri).await;
     }
-    if path == SIMULATOR {
-        return simulator(SIMULATOR_FILE, file(SIMULATOR), &headers);
-    }
     if let Some(file) = file(path).filter(|_| path != INDEX) {
         // Vite puts a hash of the content into the names below assets: they never change.
         let is_hashed = path.starts_with("assets/");
         let cache = if is_hashed { "public, max-age=31536000, immutable" } else { "no-cache" };
         return asset(media_type(path), file, cache, &headers);
+    }
+    if path == "engine.wasm" {
+        return (StatusCode::NOT_FOUND, "The simulator is not part of this build: `cargo xtask web`.\n")
+            .into_response();
     }
     if path.starts_with("assets/") {
         return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n").into_response();
@@ -75,17 +79,6 @@ async fn serve(uri: Uri, headers: HeaderMap) -> Response {
         Some(file) => asset(media_type(INDEX), file, "no-cache", &headers),
         None => ([(header::CACHE_CONTROL, "no-cache")], sheet("", PLAIN)).into_response(),
     }
-}
-
-/// The page keeps asking while the status is 503.
-fn simulator(later: Option<&str>, embedded: Option<Cow<'static, [u8]>>, asked: &HeaderMap) -> Response {
-    let found = match later {
-        Some(path) => std::fs::read(path)
-            .map(Cow::Owned)
-            .map_err(|_| (StatusCode::SERVICE_UNAVAILABLE, "`cargo demo` has not built the simulator yet.\n")),
-        None => embedded.ok_or((StatusCode::NOT_FOUND, "The simulator is not part of this build.\n")),
-    };
-    found.map(|data| asset(media_type(SIMULATOR), data, "no-cache", asked)).into_response()
 }
 
 fn file(name: &str) -> Option<Cow<'static, [u8]>> {
@@ -160,18 +153,6 @@ mod tests {
     #[test]
     fn browsers_are_told_what_each_file_is() {
         FILES.iter().for_each(|(name, _)| assert_ne!(media_type(name), UNKNOWN_TYPE, "{name}"));
-    }
-
-    #[tokio::test]
-    async fn a_simulator_that_is_built_later_is_served_once_it_exists() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join(SIMULATOR);
-        let ask = || simulator(path.to_str(), Some(Cow::Borrowed(b"outdated")), &HeaderMap::new());
-        assert_eq!(ask().status(), StatusCode::SERVICE_UNAVAILABLE);
-        std::fs::write(&path, "fresh").expect("room");
-        assert_eq!(ask().headers()[header::CONTENT_TYPE], "application/wasm");
-        assert_eq!(axum::body::to_bytes(ask().into_body(), usize::MAX).await.expect("a body"), "fresh");
-        assert_eq!(simulator(None, None, &HeaderMap::new()).status(), StatusCode::NOT_FOUND);
     }
 
     #[tokio::test]

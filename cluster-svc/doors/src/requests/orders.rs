@@ -36,6 +36,7 @@ pub(super) async fn carry_out(backend: &dyn Backend, order: Order, reason: &str)
 }
 
 /// The command of an order, and the object that it creates.
+#[expect(clippy::too_many_lines, reason = "one arm for each order")]
 fn command(state: &ClusterState, order: Order) -> Result<(Command, Option<Object>), Refusal> {
     let group = |id: &str| id.parse::<Guid>().map_err(|()| objects::missing(Kind::Group, id));
     let resource = |id: &str| id.parse::<Guid>().map_err(|()| objects::missing(Kind::Resource, id));

@@ -19,6 +19,7 @@ use crate::resource_news::{self, Audience, News, operation_context, state_change
 use crate::wine::Host;
 
 impl Node {
+    #[expect(clippy::too_many_lines, reason = "one arm for each message")]
     pub(super) fn monitor_says(&mut self, monitor: Host, life: u64, message: FromMonitor) {
         if !self.parts.monitors.is_current(monitor, life) {
             return;

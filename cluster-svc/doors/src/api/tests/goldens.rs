@@ -329,6 +329,7 @@ fn event() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn metrics() {
     run(async {
         let fake = Fake::new();

@@ -1,0 +1,97 @@
+//! Checks for the tools that a build needs beside cargo, and installs those that rustup has.
+
+use std::fmt;
+use std::process::Command;
+
+/// The target of the dashboard's simulator.
+pub const WASM_TARGET: &str = "wasm32-unknown-unknown";
+/// The oldest Node.js that vite runs on: major and minor version.
+const NODE_VERSION: (u32, u32) = (20, 19);
+const INSTALL_NODE: &str =
+    "Install a current one from nodejs.org, or with nvm: `nvm install --lts` (macOS: `brew install node`).";
+
+/// A prerequisite that is not met. Its text ends with the command that meets it.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Missing {
+    Node,
+    /// The version that `node --version` printed.
+    NewerNode(String),
+    Npm,
+    /// The standard library of this target; rustup is absent or has failed.
+    Target(String),
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (major, minor) = NODE_VERSION;
+        let needed = format_args!("The dashboard is built with Node.js {major}.{minor} or newer");
+        match self {
+            Missing::Node => write!(f, "Node.js is missing. {needed}.\n{INSTALL_NODE}"),
+            Missing::NewerNode(version) => write!(f, "Node.js {version} is too old. {needed}.\n{INSTALL_NODE}"),
+            Missing::Npm => write!(f, "npm is missing. Debian, Ubuntu: `sudo apt-get install npm`."),
+            Missing::Target(target) => write!(
+                f,
+                "Rust's standard library for {target} is missing, and rustup could not add it.\n\
+                 Install rustup (rustup.rs) if need be, then run `rustup target add {target}`."
+            ),
+        }
+    }
+}
+
+impl std::error::Error for Missing {}
+
+/// Checks Node.js and npm, and adds [`WASM_TARGET`] if it is absent.
+///
+/// # Errors
+/// The first prerequisite that is not met.
+pub fn ensure_web_tools() -> Result<(), Missing> {
+    check_node_version(&stdout(Command::new("node").arg("--version")).ok_or(Missing::Node)?)?;
+    stdout(Command::new("npm").arg("--version")).ok_or(Missing::Npm)?;
+    ensure_target(WASM_TARGET)
+}
+
+/// Adds a target's standard library with rustup if it is absent.
+///
+/// # Errors
+/// [`Missing::Target`].
+pub fn ensure_target(target: &str) -> Result<(), Missing> {
+    if !has_target(target) {
+        // Its failure shows in the check below, and it prints the reason itself.
+        let _ = Command::new("rustup").args(["target", "add", target]).status();
+    }
+    if has_target(target) { Ok(()) } else { Err(Missing::Target(target.to_owned())) }
+}
+
+fn has_target(target: &str) -> bool {
+    let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
+    let folder = stdout(Command::new(rustc).args(["--print", "target-libdir", "--target", target]));
+    folder.is_some_and(|folder| std::fs::read_dir(folder).is_ok_and(|mut files| files.next().is_some()))
+}
+
+/// `version` is as in `v20.19.0`.
+fn check_node_version(version: &str) -> Result<(), Missing> {
+    let mut numbers = version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
+    let found = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+    if found >= NODE_VERSION { Ok(()) } else { Err(Missing::NewerNode(version.to_owned())) }
+}
+
+/// The trimmed output of a command, if it succeeds.
+fn stdout(command: &mut Command) -> Option<String> {
+    let output = command.output().ok().filter(|output| output.status.success())?;
+    Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_versions_are_compared_as_numbers() {
+        for version in ["v20.19.0", "v20.100.1", "v22.12.0", "v100.0.0"] {
+            assert_eq!(check_node_version(version), Ok(()), "{version}");
+        }
+        for version in ["v20.9.0", "v18.20.4", "v8.17.0", ""] {
+            assert_eq!(check_node_version(version), Err(Missing::NewerNode(version.to_owned())));
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! `cargo xtask ci`: everything that a change must pass. Every step runs even if an earlier one has failed, and the last
+//! line counts the tests of all of them.
+
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Result, bail};
+use clap::ValueEnum;
+use xtask_prerequisites::ensure_target;
+
+use self::tally::{Tally, run_junit, run_libtest};
+use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, root, run, succeeds, target_dir};
+use crate::{codegen, fuzz, web, windows};
+
+mod tally;
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The steps to run [default: all, but those marked "long" only with --long]
+    steps: Vec<Step>,
+    /// Ten times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing and the benchmark. Takes hours
+    #[arg(long)]
+    long: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Step {
+    /// rustfmt
+    Fmt,
+    /// Generated files are up to date
+    Codegen,
+    /// Licences, sources, and who may depend on what (deny.toml)
+    Deny,
+    /// Security advisories; skipped if their database cannot be fetched
+    Advisories,
+    /// The dashboard: build, prettier, eslint, types, unit tests
+    Web,
+    /// Lints; a warning is an error
+    Clippy,
+    /// All Rust tests: units, scenarios, storms, real processes, Wine, a browser
+    Test,
+    /// Examples in doc comments
+    Doctest,
+    /// rustdoc; a warning is an error
+    Doc,
+    /// The code compiles for macOS, and for Linux on ARM with musl
+    Targets,
+    /// The FFI layer of resapi under Miri; skipped without a nightly toolchain
+    Miri,
+    /// cargo-fuzz, 10 s for each target
+    Fuzz,
+    /// The benchmark (long); it reports, and fails only if something cannot be measured
+    Bench,
+}
+
+/// What `--long` sets for the tests, unless the caller has (docs/testing.md).
+const LONG_ENVIRONMENT: [(&str, &str); 4] = [
+    ("WOLFDEN_SEEDS", "6000"),
+    ("WOLFDEN_CHAOS_SECONDS", "450"),
+    ("WOLFDEN_CHAOS_MODELS", "3 5 disk share"),
+    ("WOLFDEN_LAB_NODES", "64"),
+];
+const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux-musl"];
+
+/// Exits with 0 if nothing has failed.
+pub(crate) fn run_steps(options: &Options) -> ! {
+    let is_selected = |step: &&Step| match options.steps.as_slice() {
+        [] => options.long || **step != Step::Bench,
+        named => named.contains(step),
+    };
+    let (mut total, mut summary) = (Tally::default(), Vec::new());
+    for step in Step::value_variants().iter().filter(is_selected) {
+        let name = format!("{step:?}").to_lowercase();
+        println!("\n=== {name}");
+        let start = Instant::now();
+        let tally = step.run(options.long).unwrap_or_else(|error| {
+            eprintln!("error: {error:#}");
+            Tally::FAILED
+        });
+        let hint =
+            if tally.failed > 0 { format!("; FAILED, repeat with: cargo xtask ci {name}") } else { String::new() };
+        summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
+        total += tally;
+    }
+    println!("\n{}\n{total}", summary.join("\n"));
+    std::process::exit(i32::from(total.failed > 0))
+}
+
+impl Step {
+    /// A step without tests of its own counts as one.
+    fn run(self, long: bool) -> Result<Tally> {
+        match self {
+            Step::Fmt => {
+                ensure_component("fmt", "rustfmt")?;
+                run(&mut cargo("fmt --all --check"))?;
+            }
+            Step::Codegen => codegen::check()?,
+            Step::Deny => run(&mut deny("check bans licenses sources")?)?,
+            Step::Advisories => {
+                if !succeeds(&mut deny("fetch db")?) {
+                    println!("SKIPPED: the advisory database cannot be fetched (`cargo deny fetch db` says why)");
+                    return Ok(Tally::SKIPPED);
+                }
+                run(&mut deny("check advisories")?)?;
+            }
+            Step::Web => return test_web(),
+            Step::Clippy => {
+                ensure_component("clippy", "clippy")?;
+                run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
+            }
+            Step::Test => return test(long),
+            Step::Doctest => return run_libtest(&mut cargo("test --locked --workspace --doc --no-fail-fast")),
+            Step::Doc => run(cargo("doc --locked --workspace --no-deps").env("RUSTDOCFLAGS", "-D warnings"))?,
+            Step::Targets => OTHER_TARGETS.into_iter().try_for_each(check_target)?,
+            Step::Miri => return miri(),
+            Step::Fuzz => {
+                let seconds = if long { 600 } else { 10 };
+                fuzz::run_targets(&fuzz::Options { targets: Vec::new(), seconds, merge: false })?;
+            }
+            Step::Bench => crate::bench(&[])?,
+        }
+        Ok(Tally::PASSED)
+    }
+}
+
+fn ensure_component(subcommand: &str, component: &str) -> Result<()> {
+    if succeeds(&mut cargo(&format!("{subcommand} --version"))) {
+        return Ok(());
+    }
+    run(Command::new("rustup").args(["component", "add", component]))
+}
+
+fn deny(arguments: &str) -> Result<Command> {
+    ensure_cargo_plugin("deny", "0.22.3")?;
+    Ok(cargo(&format!("deny --locked {arguments}")))
+}
+
+fn test_web() -> Result<Tally> {
+    web::build()?;
+    run(&mut web::npm("run lint"))?;
+    run(&mut web::npm("run check"))?;
+    let report = target_dir().join("vitest.xml");
+    let mut vitest = web::npm("test -- --reporter=default --reporter=junit --outputFile.junit");
+    run_junit(vitest.arg(&report), &report)
+}
+
+fn test(long: bool) -> Result<Tally> {
+    ensure_cargo_plugin("nextest", "0.9.143")?;
+    web::build()?;
+    // Tests that load a library or need the Windows half would each start cargo, and wait for each other's lock.
+    run(&mut cargo("build --locked --workspace --all-targets"))?;
+    if let Err(error) = windows::build(false) {
+        eprintln!("warning: the tests under Wine will fail: {error:#}");
+    }
+    let mut nextest = cargo("nextest run --locked --workspace --profile ci");
+    nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
+    nextest.envs(LONG_ENVIRONMENT.into_iter().filter(|(name, _)| long && std::env::var_os(name).is_none()));
+    if succeeds(Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"])) {
+        // Labs wait most of the time: with a network namespace each, five run at once, and storms use the idle processors.
+        let runner = format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_"));
+        nextest.env(runner, root().join("tests/own-network")).args(["--test-threads", "9"]);
+    } else {
+        nextest.args(["--test-threads", "1"]);
+    }
+    run_junit(&mut nextest, &root().join("target/nextest/ci/junit.xml"))
+}
+
+/// Nothing is linked, so `true` stands in for the target's C compiler.
+fn check_target(target: &str) -> Result<()> {
+    ensure_target(target)?;
+    let mut check = cargo(&format!("check --locked -p cluster-svc -p clusapi -p resutils --target {target}"));
+    run(check.env("TARGET_CC", "true").env("TARGET_AR", "true"))
+}
+
+fn miri() -> Result<Tally> {
+    let rustup = |arguments: &str| {
+        let mut rustup = Command::new("rustup");
+        rustup.current_dir(root()).args(arguments.split(' ')).env_remove("CARGO");
+        rustup
+    };
+    if !succeeds(&mut rustup("run nightly rustc --version")) {
+        println!("SKIPPED: Miri needs `rustup toolchain install nightly --component miri,rust-src`");
+        return Ok(Tally::SKIPPED);
+    }
+    if !succeeds(&mut rustup("run nightly cargo miri --version"))
+        && !succeeds(&mut rustup("component add miri rust-src --toolchain nightly"))
+    {
+        bail!("Miri is missing: `rustup toolchain install nightly --component miri,rust-src`");
+    }
+    // Handles cross the ABI as integers, so provenance is permissive. The tests of control codes take the same paths.
+    let mut miri = rustup("run nightly cargo miri test --locked -p resapi --lib --test all -- --skip controls::");
+    run_libtest(miri.env("MIRIFLAGS", "-Zmiri-permissive-provenance"))
+}

@@ -1,0 +1,54 @@
+//! `cargo xtask fuzz`: runs the targets of `fuzz/` under cargo-fuzz, with overflow checks and debug assertions.
+
+use std::fs;
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::workspace::{cargo, ensure_cargo_plugin, root, run, stdout, target_dir};
+
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// The targets to run [default: all]
+    pub(crate) targets: Vec<String>,
+    /// How long each one runs
+    #[arg(long, default_value_t = 60)]
+    pub(crate) seconds: u32,
+    /// Afterwards, add the inputs that reach new code to the committed corpus
+    #[arg(long)]
+    pub(crate) merge: bool,
+}
+
+pub(crate) fn run_targets(options: &Options) -> Result<()> {
+    ensure_cargo_plugin("fuzz", "0.13.2")?;
+    let listed = stdout(&mut cargo("fuzz list"))?;
+    let all: Vec<&str> = listed.lines().collect();
+    for target in &options.targets {
+        ensure!(all.contains(&target.as_str()), "there is no fuzz target '{target}'; there are {}", all.join(", "));
+    }
+    for target in all.into_iter().filter(|name| options.targets.is_empty() || options.targets.iter().any(|t| t == name))
+    {
+        let committed = root().join("fuzz/corpus").join(target);
+        // libFuzzer adds what it finds to the first folder.
+        let found = target_dir().join("fuzz/corpus").join(target);
+        fs::create_dir_all(&found).with_context(|| format!("cannot create {}", found.display()))?;
+        let mut fuzzer = fuzz_run(target);
+        fuzzer.args([&found, &committed]).args(["--", "-verbosity=0", "-print_funcs=0", "-print_final_stats=1"]);
+        fuzzer.arg(format!("-dict=fuzz/dictionaries/{target}.dict"));
+        fuzzer.arg("-timeout=10").arg(format!("-max_total_time={}", options.seconds));
+        run(&mut fuzzer).with_context(|| format!("once it is fixed, move the input to {}", committed.display()))?;
+        if options.merge {
+            // Edges only: hit counts and compared values would keep thousands of nearly equal inputs.
+            run(fuzz_run(target).args([&committed, &found]).args(["--", "-set_cover_merge=1", "-use_counters=0"]))?;
+        }
+    }
+    Ok(())
+}
+
+/// The parsers are safe Rust, so no sanitizer is needed, and with it no nightly compiler.
+fn fuzz_run(target: &str) -> Command {
+    let mut command = cargo("fuzz run --sanitizer none --debug-assertions --features libfuzzer --codegen-units 16");
+    command.env("CARGO_PROFILE_RELEASE_OVERFLOW_CHECKS", "true").env("CARGO_PROFILE_RELEASE_LTO", "off");
+    command.arg("--target-dir").arg(target_dir().join("fuzz")).arg(target);
+    command
+}

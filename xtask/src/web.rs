@@ -1,0 +1,65 @@
+//! `cargo xtask web`: builds the dashboard and its simulator into `web-ui/dist`.
+//!
+//! A file in `dist` that is rewritten has the service compiled again, so nothing is written while it is up to date.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::SystemTime;
+
+use anyhow::{Context, Result};
+use xtask_prerequisites::WASM_TARGET;
+
+use crate::workspace::{cargo, root, run, target_dir};
+
+/// What vite reads, relative to `web-ui`.
+const SOURCES: [&str; 9] = [
+    "../examples/scenarios",
+    "src",
+    "public",
+    "index.html",
+    "package.json",
+    "package-lock.json",
+    "vite.config.ts",
+    "svelte.config.js",
+    "tsconfig.json",
+];
+/// `npm run build` writes this file last, so an interrupted build counts as stale.
+const LAST_OUTPUT: &str = "dist/report.js";
+
+pub(crate) fn build() -> Result<()> {
+    xtask_prerequisites::ensure_web_tools()?;
+    let web = root().join("web-ui");
+    if modified(&web.join("node_modules/.package-lock.json")) < modified(&web.join("package-lock.json")) {
+        run(&mut npm("ci"))?;
+    }
+    build_simulator(&web.join("public/engine.wasm"))?;
+    if modified(&web.join(LAST_OUTPUT)) < SOURCES.iter().filter_map(|source| modified(&web.join(source))).max() {
+        run(&mut npm("run build"))?;
+    }
+    Ok(())
+}
+
+/// npm in `web-ui`, with arguments separated by spaces.
+pub(crate) fn npm(arguments: &str) -> Command {
+    let mut npm = Command::new("npm");
+    npm.current_dir(root().join("web-ui")).args(arguments.split(' '));
+    npm
+}
+
+fn build_simulator(destination: &Path) -> Result<()> {
+    run(&mut cargo(&format!("build --locked --package page-simulator --lib --profile wasm --target {WASM_TARGET}")))?;
+    let built = target_dir().join(WASM_TARGET).join("wasm/page_simulator.wasm");
+    let module = fs::read(&built).with_context(|| format!("cannot read {}", built.display()))?;
+    if fs::read(destination).ok().as_ref() != Some(&module) {
+        fs::write(destination, module).with_context(|| format!("cannot write {}", destination.display()))?;
+    }
+    Ok(())
+}
+
+/// The latest change of a file, or of a folder and everything in it; `None` if it does not exist.
+fn modified(path: &Path) -> Option<SystemTime> {
+    let own = path.metadata().and_then(|metadata| metadata.modified()).ok();
+    let entries = fs::read_dir(path).into_iter().flatten().flatten();
+    entries.map(|entry| modified(&entry.path())).fold(own, Option::max)
+}

@@ -1,0 +1,62 @@
+//! Paths of the workspace, and running commands in it.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+/// The folder of the workspace's `Cargo.toml`.
+pub(crate) fn root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is a folder of the workspace")
+}
+
+pub(crate) fn target_dir() -> PathBuf {
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// Cargo in the workspace root, with arguments separated by spaces.
+pub(crate) fn cargo(arguments: &str) -> Command {
+    let mut cargo = crate::cargo::cargo();
+    cargo.current_dir(root()).args(arguments.split(' '));
+    cargo
+}
+
+/// Runs a command with inherited output; fails unless it exits with 0.
+pub(crate) fn run(command: &mut Command) -> Result<()> {
+    let status = command.status().with_context(|| format!("cannot start `{}`", display(command)))?;
+    ensure!(status.success(), "`{}` failed ({status})", display(command));
+    Ok(())
+}
+
+/// Like [`run`], but returns the standard output.
+pub(crate) fn stdout(command: &mut Command) -> Result<String> {
+    let output = command.stderr(Stdio::inherit()).output();
+    let output = output.with_context(|| format!("cannot start `{}`", display(command)))?;
+    ensure!(output.status.success(), "`{}` failed ({})", display(command), output.status);
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+/// Runs a command without showing its output.
+pub(crate) fn succeeds(command: &mut Command) -> bool {
+    command.output().is_ok_and(|output| output.status.success())
+}
+
+/// Installs the subcommand `cargo NAME` in this version, unless some version of it is there.
+pub(crate) fn ensure_cargo_plugin(name: &str, version: &str) -> Result<()> {
+    if succeeds(&mut cargo(&format!("{name} --version"))) {
+        return Ok(());
+    }
+    // These tools mostly wait for cargo; optimizing them takes longer than it saves.
+    run(&mut cargo(&format!("install --locked --debug cargo-{name}@{version}")))
+}
+
+/// The target triple of this machine.
+pub(crate) fn host_triple() -> Result<String> {
+    Ok(stdout(Command::new("rustc").args(["--print", "host-tuple"]))?.trim().to_owned())
+}
+
+fn display(command: &Command) -> String {
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default();
+    let words: Vec<_> = std::iter::once(program).chain(command.get_args()).map(|word| word.to_string_lossy()).collect();
+    words.join(" ")
+}
