@@ -11,7 +11,13 @@ const report: ViteUserConfig = {
     target: 'es2022',
     emptyOutDir: false,
     copyPublicDir: false,
-    lib: { entry: 'src/report/main.ts', formats: ['iife'], name: 'report', fileName: () => 'report.js', cssFileName: 'report' },
+    lib: {
+      entry: 'src/report/main.ts',
+      formats: ['iife'],
+      name: 'report',
+      fileName: () => 'report.js',
+      cssFileName: 'report',
+    },
   },
 };
 
@@ -25,7 +31,13 @@ const page: ViteUserConfig = {
   server: {
     host: '127.0.0.1',
     // The API lets in who has the token of the cluster; the proxy shows it for the page.
-    proxy: { '/api': { target: api, changeOrigin: true, headers: { authorization: `Bearer ${process.env.WOLFDEN_TOKEN ?? ''}` } } },
+    proxy: {
+      '/api': {
+        target: api,
+        changeOrigin: true,
+        headers: { authorization: `Bearer ${process.env.WOLFDEN_TOKEN ?? ''}` },
+      },
+    },
   },
   // A long scenario takes its time on a machine that has other things to do.
   test: { include: ['tests/**/*.test.ts'], testTimeout: 60_000 },

@@ -4,7 +4,14 @@ import { join } from 'node:path';
 import { chromium } from 'playwright-core';
 
 /** Where a Chromium usually is. The variable CHROMIUM goes before. */
-const USUAL_PATHS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome', '/usr/bin/google-chrome-stable', '/snap/bin/chromium', '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome'];
+const USUAL_PATHS = [
+  '/usr/bin/chromium',
+  '/usr/bin/chromium-browser',
+  '/usr/bin/google-chrome',
+  '/usr/bin/google-chrome-stable',
+  '/snap/bin/chromium',
+  '/Applications/Google Chrome.app/Contents/MacOS/Google Chrome',
+];
 
 /** The path of a browser, or null. */
 export function browserPath() {
@@ -45,7 +52,12 @@ export async function objections(page) {
       new Promise((resolve) => {
         window.HTMLCS.process('WCAG2AA', document, () => {
           const errors = window.HTMLCS.getMessages().filter((message) => message.type === window.HTMLCS.ERROR);
-          resolve(errors.map((error) => `${error.code.split('.').slice(3).join('.')}: ${error.msg.slice(0, 160)} ${error.element.outerHTML?.slice(0, 140) ?? ''}`));
+          resolve(
+            errors.map(
+              (error) =>
+                `${error.code.split('.').slice(3).join('.')}: ${error.msg.slice(0, 160)} ${error.element.outerHTML?.slice(0, 140) ?? ''}`,
+            ),
+          );
         });
       }),
   );

@@ -18,18 +18,67 @@ const owners = Array.from({ length: GROUPS }, (_, i) => node(i));
 function snapshot() {
   const nodes = Array.from({ length: NODES }, (_, i) => i);
   return {
-    Cluster: { Name: 'Hall C', AnsweredBy: 'n1', Quorate: true, Applied: applied, Time: new Date().toISOString(), DetectionMs: 1000 },
+    Cluster: {
+      Name: 'Hall C',
+      AnsweredBy: 'n1',
+      Quorate: true,
+      Applied: applied,
+      Time: new Date().toISOString(),
+      DetectionMs: 1000,
+    },
     Nodes: nodes.map((i) => ({ Name: node(i), Id: String(i + 1), State: isDown && isCut(i) ? 'Down' : 'Up' })),
-    Groups: owners.map((owner, i) => ({ Name: `SQL ${i}`, Id: `g${i}`, State: 'Online', OwnerNode: owner, Resources: [`Database ${i}`], PersistentState: 1, Core: false })),
-    Resources: owners.map((_, i) => ({ Name: `Database ${i}`, Id: `r${i}`, State: 'Online', OwnerGroup: `SQL ${i}`, ResourceType: 'Generic Application' })),
-    Quorum: { QuorumType: 'NodeMajority', Voters: nodes.map((i) => ({ Node: node(i), Vote: 1, Up: !isDown || !isCut(i) })), Votes: NODES, Needed: 33, Present: isDown ? NODES - 8 : NODES, Quorate: true, Explanation: [] },
-    Lab: { Nodes: nodes.map((i) => ({ Name: node(i), Process: 'running', StorageCut: false })), Links: links.map(({ from, to }) => ({ From: node(from), To: node(to), Cut: isDown && isCut(from) !== isCut(to) })) },
+    Groups: owners.map((owner, i) => ({
+      Name: `SQL ${i}`,
+      Id: `g${i}`,
+      State: 'Online',
+      OwnerNode: owner,
+      Resources: [`Database ${i}`],
+      PersistentState: 1,
+      Core: false,
+    })),
+    Resources: owners.map((_, i) => ({
+      Name: `Database ${i}`,
+      Id: `r${i}`,
+      State: 'Online',
+      OwnerGroup: `SQL ${i}`,
+      ResourceType: 'Generic Application',
+    })),
+    Quorum: {
+      QuorumType: 'NodeMajority',
+      Voters: nodes.map((i) => ({ Node: node(i), Vote: 1, Up: !isDown || !isCut(i) })),
+      Votes: NODES,
+      Needed: 33,
+      Present: isDown ? NODES - 8 : NODES,
+      Quorate: true,
+      Explanation: [],
+    },
+    Lab: {
+      Nodes: nodes.map((i) => ({ Name: node(i), Process: 'running', StorageCut: false })),
+      Links: links.map(({ from, to }) => ({
+        From: node(from),
+        To: node(to),
+        Cut: isDown && isCut(from) !== isCut(to),
+      })),
+    },
   };
 }
-const notice = (subject, change, text) => ({ Id: `${++applied}.0`, Time: new Date().toISOString(), Level: 'Information', Component: 'RCM', EventId: null, Text: text, Subject: subject, Why: [], Node: null, Step: null, Change: change });
+const notice = (subject, change, text) => ({
+  Id: `${++applied}.0`,
+  Time: new Date().toISOString(),
+  Level: 'Information',
+  Component: 'RCM',
+  EventId: null,
+  Text: text,
+  Subject: subject,
+  Why: [],
+  Node: null,
+  Step: null,
+  Change: change,
+});
 
 const streams = new Set();
-const tell = (kind, value) => streams.forEach((stream) => stream.write(`event: ${kind}\ndata: ${JSON.stringify(value)}\n\n`));
+const tell = (kind, value) =>
+  streams.forEach((stream) => stream.write(`event: ${kind}\ndata: ${JSON.stringify(value)}\n\n`));
 const { server, url } = await servePage('/', (request, response) => {
   const path = new URL(request.url, 'http://here').pathname;
   if (path === '/api/v1/stream') {
@@ -40,7 +89,9 @@ const { server, url } = await servePage('/', (request, response) => {
   }
   if (path.startsWith('/api/')) {
     response.writeHead(path === '/api/v1/lab' ? 404 : 200, { 'content-type': 'application/json' });
-    return response.end(JSON.stringify(path === '/api/v1/events' ? [] : path === '/api/v1/cluster' ? snapshot().Cluster : {}));
+    return response.end(
+      JSON.stringify(path === '/api/v1/events' ? [] : path === '/api/v1/cluster' ? snapshot().Cluster : {}),
+    );
   }
   return false;
 });
@@ -59,20 +110,34 @@ const events = setInterval(() => {
     // Each resource goes through a state and comes back.
     const at = (turn++ >> 1) % GROUPS;
     const [from, to] = turn % 2 === 1 ? ['Online', 'OnlinePending'] : ['OnlinePending', 'Online'];
-    tell('notice', notice({ Kind: 'Resource', Name: `Database ${at}` }, { What: 'State', From: from, To: to }, `TransitionToState(Database ${at})`));
+    tell(
+      'notice',
+      notice(
+        { Kind: 'Resource', Name: `Database ${at}` },
+        { What: 'State', From: from, To: to },
+        `TransitionToState(Database ${at})`,
+      ),
+    );
   }
   tell('snapshot', snapshot());
 }, 100);
 /** A rack is cut off; its groups come back elsewhere one after the other. */
 setTimeout(() => {
   isDown = true;
-  for (let i = 40; i < 48; i++) tell('notice', { ...notice({ Kind: 'Node', Name: node(i) }, { What: 'Member', From: null, To: 'Down' }, `${node(i)} was removed`), EventId: 1135 });
+  for (let i = 40; i < 48; i++)
+    tell('notice', {
+      ...notice({ Kind: 'Node', Name: node(i) }, { What: 'Member', From: null, To: 'Down' }, `${node(i)} was removed`),
+      EventId: 1135,
+    });
   const waiting = owners.flatMap((_, i) => (isCut(i) ? [i] : []));
   const moves = setInterval(() => {
     const i = waiting.shift();
     if (i === undefined) return clearInterval(moves);
     const to = node((i * 7) % 40);
-    tell('notice', notice({ Kind: 'Group', Name: `SQL ${i}` }, { What: 'Owner', From: owners[i], To: to }, `SQL ${i} moved`));
+    tell(
+      'notice',
+      notice({ Kind: 'Group', Name: `SQL ${i}` }, { What: 'Owner', From: owners[i], To: to }, `SQL ${i} moved`),
+    );
     owners[i] = to;
   }, 25);
 }, 3000);
@@ -82,7 +147,10 @@ const frames = await page.evaluate(
     new Promise((resolve) => {
       let count = 0;
       const begin = performance.now();
-      const frame = () => (performance.now() - begin > ms ? resolve((count * 1000) / (performance.now() - begin)) : (count++, requestAnimationFrame(frame)));
+      const frame = () =>
+        performance.now() - begin > ms
+          ? resolve((count * 1000) / (performance.now() - begin))
+          : (count++, requestAnimationFrame(frame));
       requestAnimationFrame(frame);
     }),
   SECONDS * 1000,

@@ -37,13 +37,21 @@ export async function doors({ browser, page, url, steps }) {
     });
     await new Promise((resolve) => stranger.listen(0, '127.0.0.1', resolve));
     const group = `${origin}/api/v1/groups/Web`;
-    const state = () => page.evaluate(() => fetch('/api/v1/groups/Web').then((answer) => answer.json()).then((told) => told.State));
+    const state = () =>
+      page.evaluate(() =>
+        fetch('/api/v1/groups/Web')
+          .then((answer) => answer.json())
+          .then((told) => told.State),
+      );
     const before = await state();
     try {
       const lure = await page.context().newPage();
       await lure.goto(`http://127.0.0.1:${stranger.address().port}/`);
       const sent = lure.waitForResponse((answer) => answer.url() === `${group}/offline`, { timeout: SENT_MS });
-      await lure.evaluate((to) => fetch(to, { method: 'POST', mode: 'no-cors', credentials: 'include' }).catch(() => null), `${group}/offline`);
+      await lure.evaluate(
+        (to) => fetch(to, { method: 'POST', mode: 'no-cors', credentials: 'include' }).catch(() => null),
+        `${group}/offline`,
+      );
       check((await sent).status() === 403, `status ${(await sent).status()}`);
       await lure.close();
     } finally {

@@ -11,11 +11,27 @@ export const lanes = ({ page, steps, at, settleMs, press, shot }) => ({
   /** After a node was killed: `killed` had it. */
   async reasons(killed, group) {
     await steps.step('votes and witness have lanes beside nodes and groups', async () => {
-      await eventually('the votes are kept', async () => (await at('votes-row').getAttribute('data-look')) === 'kept', settleMs);
-      await eventually('the witness has an owner that runs', async () => ![null, '', killed].includes(await at('witness-row').getAttribute('data-host')), settleMs);
-      const bars = await at('votes-row').locator('.bar-l').evaluateAll((all) => all.map((one) => one.title));
-      check(bars.some((title) => title.includes('3 of 3 held, 2 needed')), `the votes say ${JSON.stringify(bars)}`);
-      check(bars.some((title) => title.includes('none to spare')), `nothing is said of the loss: ${JSON.stringify(bars)}`);
+      await eventually(
+        'the votes are kept',
+        async () => (await at('votes-row').getAttribute('data-look')) === 'kept',
+        settleMs,
+      );
+      await eventually(
+        'the witness has an owner that runs',
+        async () => ![null, '', killed].includes(await at('witness-row').getAttribute('data-host')),
+        settleMs,
+      );
+      const bars = await at('votes-row')
+        .locator('.bar-l')
+        .evaluateAll((all) => all.map((one) => one.title));
+      check(
+        bars.some((title) => title.includes('3 of 3 held, 2 needed')),
+        `the votes say ${JSON.stringify(bars)}`,
+      );
+      check(
+        bars.some((title) => title.includes('none to spare')),
+        `nothing is said of the loss: ${JSON.stringify(bars)}`,
+      );
     });
 
     await steps.step('a flag opens to what happened and why, by click and by keyboard', async () => {
@@ -59,7 +75,13 @@ export const lanes = ({ page, steps, at, settleMs, press, shot }) => ({
       await eventually('it can be hidden', async () => (await page.locator('.lane.other').count()) === 0, settleMs);
       await at('course').click();
       await at('course-take').click();
-      await eventually(`one goes on with the old course, in which ${second} lives`, async () => (await at(`node-${second}`).getAttribute('data-process')) === 'running' && new RegExp(`${second} dies`).test(await at('course').innerText()), settleMs);
+      await eventually(
+        `one goes on with the old course, in which ${second} lives`,
+        async () =>
+          (await at(`node-${second}`).getAttribute('data-process')) === 'running' &&
+          new RegExp(`${second} dies`).test(await at('course').innerText()),
+        settleMs,
+      );
     });
   },
 });

@@ -14,11 +14,24 @@ export async function library({ page, steps, at, settleMs, shot, accessible }) {
   const file = join(folder, 'libcounter.so');
 
   await steps.step('a resource type has buttons that inspect and test its library', async () => {
-    execFileSync('cc', ['-pthread', '-shared', '-fPIC', '-I', join(ROOT, 'resapi-sys-mock/include'), join(ROOT, 'examples/c/counter.c'), '-o', file]);
+    execFileSync('cc', [
+      '-pthread',
+      '-shared',
+      '-fPIC',
+      '-I',
+      join(ROOT, 'resapi-sys-mock/include'),
+      join(ROOT, 'examples/c/counter.c'),
+      '-o',
+      file,
+    ]);
     // There is no button for it: the search field takes the command line.
     await at('find').fill(`cluster restype register Counter --dll ${file}`);
     await page.keyboard.press('Enter');
-    await eventually('the type is registered', async () => (await at('outcome').count()) > 0 && /accepted/.test(await at('outcome').innerText()), settleMs);
+    await eventually(
+      'the type is registered',
+      async () => (await at('outcome').count()) > 0 && /accepted/.test(await at('outcome').innerText()),
+      settleMs,
+    );
     await at('find').fill('Resource types');
     await page.keyboard.press('Enter');
     await at('type-Counter').click();
@@ -30,17 +43,28 @@ export async function library({ page, steps, at, settleMs, shot, accessible }) {
 
   await steps.step('a test tells how far it is, and ends when it is told to', async () => {
     await at('test-library').click();
-    await eventually('it is told how far it is', async () => /^\d+ of \d+: /.test(await at('check-progress').innerText()), settleMs);
+    await eventually(
+      'it is told how far it is',
+      async () => /^\d+ of \d+: /.test(await at('check-progress').innerText()),
+      settleMs,
+    );
     await shot('library-test');
     await at('stop-check').click();
     await eventually('it has stopped', async () => (await at('check-problem').innerText()) === 'Stopped.', settleMs);
     // The lab sees a moment later that nobody listens.
-    await eventually('another one can begin', async () => {
-      if ((await at('test-library').count()) > 0) await at('test-library').click();
-      return (await at('check-progress').count()) > 0 && /^\d+ of /.test(await at('check-progress').innerText());
-    }, settleMs);
+    await eventually(
+      'another one can begin',
+      async () => {
+        if ((await at('test-library').count()) > 0) await at('test-library').click();
+        return (await at('check-progress').count()) > 0 && /^\d+ of /.test(await at('check-progress').innerText());
+      },
+      settleMs,
+    );
     await eventually('the report is there', async () => (await at('library-report').count()) === 2, TEST_MS);
-    check(/Counter keeps the rules/.test((await at('library-report').allInnerTexts()).join(' ')), (await at('library-report').allInnerTexts()).join(' ').slice(0, 400));
+    check(
+      /Counter keeps the rules/.test((await at('library-report').allInnerTexts()).join(' ')),
+      (await at('library-report').allInnerTexts()).join(' ').slice(0, 400),
+    );
     await accessible();
     await shot('library-report');
   });

@@ -17,11 +17,16 @@ if (!url || !authority || executable === null) {
 
 const steps = new Steps();
 await steps.step('a browser that does not know the authority warns', async () => {
-  const error = await openPage(url, executable).then(() => null, (thrown) => String(thrown));
+  const error = await openPage(url, executable).then(
+    () => null,
+    (thrown) => String(thrown),
+  );
   check(error?.includes('ERR_CERT_AUTHORITY_INVALID'), `it said ${error}`);
 });
 await steps.step('one that knows it shows the board', async () => {
-  const { browser, page, problems } = await openPage(url, executable, [`--ignore-certificate-errors-spki-list=${authority}`]);
+  const { browser, page, problems } = await openPage(url, executable, [
+    `--ignore-certificate-errors-spki-list=${authority}`,
+  ]);
   const nodes = page.locator('[data-testid^="node-"][data-state="Up"]');
   await eventually('all nodes are shown', async () => (await nodes.count()) === 2, 20_000);
   // A change needs the key of the page.

@@ -25,7 +25,11 @@ export async function newcomer({ page, steps, at, began, settleMs }) {
     await question.hover();
     await page.waitForTimeout(POINT_MS);
     await question.click();
-    await eventually('the answer is there', async () => /^If .+ dies, .+/.exec(await at('headline').innerText())?.[0], settleMs);
+    await eventually(
+      'the answer is there',
+      async () => /^If .+ dies, .+/.exec(await at('headline').innerText())?.[0],
+      settleMs,
+    );
     await read(at('headline'));
     console.log(`measured answer-s ${(Date.now() - began) / 1000}`);
   });

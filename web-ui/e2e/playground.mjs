@@ -28,7 +28,8 @@ const problems = [];
 page.on('pageerror', (error) => problems.push(error.message));
 const steps = new Steps();
 const at = (id) => page.locator(`[data-testid="${id}"]`);
-const shot = async (name) => process.env.WOLFDEN_PICTURES && (await page.screenshot({ path: `${process.env.WOLFDEN_PICTURES}/${name}.png` }));
+const shot = async (name) =>
+  process.env.WOLFDEN_PICTURES && (await page.screenshot({ path: `${process.env.WOLFDEN_PICTURES}/${name}.png` }));
 
 await steps.step('the gallery opens by itself, and the simulator is not fetched yet', async () => {
   await page.goto(url);
@@ -58,13 +59,17 @@ await steps.step('a lesson asks, and runs to its end', async () => {
   const found = await objections(page);
   check(found.length === 0, found.slice(0, 3).join(' | '));
   let count = 0;
-  await eventually('all questions are answered', async () => {
-    if ((await at('answer-yes').count()) > 0) {
-      await at('answer-yes').click({ timeout: 2000 });
-      count += 1;
-    }
-    return (await at('lesson-done').count()) > 0;
-  }, LIMIT_MS * 2);
+  await eventually(
+    'all questions are answered',
+    async () => {
+      if ((await at('answer-yes').count()) > 0) {
+        await at('answer-yes').click({ timeout: 2000 });
+        count += 1;
+      }
+      return (await at('lesson-done').count()) > 0;
+    },
+    LIMIT_MS * 2,
+  );
   check(count >= 2, `only ${count} questions were asked`);
   check(/^\d+ of \d+ right/.test(await at('lesson-done').innerText()), await at('lesson-done').innerText());
 });
@@ -79,23 +84,38 @@ await steps.step('what is written is played at once, and a mistake is told with 
   await at('sim-edit').click();
   const text = await at('sim-text').inputValue();
   await at('sim-text').fill(`${text}\nkil n1\n`);
-  await eventually('the mistake is told', async () => (await at('sim-problem').count()) > 0 && /line \d+/.test(await at('sim-problem').innerText()), LIMIT_MS);
+  await eventually(
+    'the mistake is told',
+    async () => (await at('sim-problem').count()) > 0 && /line \d+/.test(await at('sim-problem').innerText()),
+    LIMIT_MS,
+  );
   await at('sim-text').fill(text);
   await eventually('it is gone', async () => (await at('sim-problem').count()) === 0, LIMIT_MS);
 });
 
 await steps.step('the story is an address that another browser opens', async () => {
   await at('sim-share').click();
-  const address = await eventually('the address has the story', () => (page.url().includes('#play=') ? page.url() : null), LIMIT_MS);
+  const address = await eventually(
+    'the address has the story',
+    () => (page.url().includes('#play=') ? page.url() : null),
+    LIMIT_MS,
+  );
   const other = await (await browser.newContext()).newPage();
   await other.goto(address);
-  await eventually('the same story is there', async () => /kill n2/.test(await other.locator('[data-testid="sim-script"]').innerText()), LIMIT_MS);
+  await eventually(
+    'the same story is there',
+    async () => /kill n2/.test(await other.locator('[data-testid="sim-script"]').innerText()),
+    LIMIT_MS,
+  );
 });
 
 await steps.step('the log of a real cluster is drawn where it is dropped', async () => {
   await page.goto(`${url}#play`);
   await page.reload();
-  const log = readFileSync(join(import.meta.dirname, '../../cluster-config/tests/exports/failover_cluster.log'), 'utf8');
+  const log = readFileSync(
+    join(import.meta.dirname, '../../cluster-config/tests/exports/failover_cluster.log'),
+    'utf8',
+  );
   await page.evaluate((text) => {
     const carried = new DataTransfer();
     carried.items.add(new File([text], 'farm1_cluster.log'));
@@ -118,19 +138,34 @@ await steps.step('the log of a real cluster is drawn where it is dropped', async
 await steps.step('a copy of that cluster answers "what if", and can be shared', async () => {
   await at('dropped-simulate').click();
   await at('what-if-kill farm1').click({ timeout: LIMIT_MS });
-  await eventually('the answer is there', async () => /^If farm1 dies, /.test(await at('headline').innerText()), LIMIT_MS);
+  await eventually(
+    'the answer is there',
+    async () => /^If farm1 dies, /.test(await at('headline').innerText()),
+    LIMIT_MS,
+  );
   const answer = await at('headline').innerText();
   await at('sim-share').click();
-  const address = await eventually('the address has the copy', () => (page.url().includes('#copy=') ? page.url() : null), LIMIT_MS);
+  const address = await eventually(
+    'the address has the copy',
+    () => (page.url().includes('#copy=') ? page.url() : null),
+    LIMIT_MS,
+  );
   const other = await (await browser.newContext()).newPage();
   await other.goto(address);
   await other.locator('[data-testid="sim-step"]').click({ timeout: LIMIT_MS });
-  await eventually('another browser has the same copy, and the same answer', async () => (await other.locator('[data-testid="headline"]').innerText()) === answer, LIMIT_MS);
+  await eventually(
+    'another browser has the same copy, and the same answer',
+    async () => (await other.locator('[data-testid="headline"]').innerText()) === answer,
+    LIMIT_MS,
+  );
 });
 
 await steps.step('nothing went wrong inside the page, and nobody else was asked', async () => {
   check(problems.length === 0, problems.join(' | '));
-  check(asked.every((path) => path.startsWith('/wolfden/') || path.startsWith('/api/') || path === '/favicon.ico'), asked.join(' '));
+  check(
+    asked.every((path) => path.startsWith('/wolfden/') || path.startsWith('/api/') || path === '/favicon.ico'),
+    asked.join(' '),
+  );
 });
 
 await browser.close();

@@ -32,7 +32,13 @@
   onMount(() => {
     void playground.begin();
     // What the first picture does not need comes right after it: later the service may be down, or nothing may be asked of it.
-    setTimeout(() => void Promise.all([import('./components/Behind.svelte'), import('./components/DependencyGraph.svelte')]).catch(() => undefined), LATER_MS);
+    setTimeout(
+      () =>
+        void Promise.all([import('./components/Behind.svelte'), import('./components/DependencyGraph.svelte')]).catch(
+          () => undefined,
+        ),
+      LATER_MS,
+    );
   });
   /** Files of a real cluster can be dropped wherever nothing else takes them. */
   function take(event: DragEvent): void {
@@ -50,13 +56,20 @@
 </script>
 
 <svelte:head>
-  <title>{sim.isOn ? 'Simulation: ' : den.connection.kind === 'live' && den.quorumLost ? 'Quorum lost: ' : ''}{den.cluster?.Name ?? 'Wolfden'}</title>
+  <title
+    >{sim.isOn ? 'Simulation: ' : den.connection.kind === 'live' && den.quorumLost ? 'Quorum lost: ' : ''}{den.cluster
+      ?.Name ?? 'Wolfden'}</title
+  >
 </svelte:head>
 <svelte:window
   ondragover={take}
   ondrop={take}
   onkeydown={(event) => {
-    if (event.key === 'Escape' && !event.defaultPrevented && document.querySelector(':popover-open, dialog[open]') === null) {
+    if (
+      event.key === 'Escape' &&
+      !event.defaultPrevented &&
+      document.querySelector(':popover-open, dialog[open]') === null
+    ) {
       if (look.isPresenting) look.present();
       else desk.select(null);
     }

@@ -4,19 +4,33 @@ import type { Notice } from '../src/lib/api/types';
 import { EVERYTHING, filtered, HISTORY_LIMIT, isAbout, merged, type Filter } from '../src/lib/events';
 
 const notice = (fields: Partial<Notice>): Notice => ({
-  Id: null, Time: '2026-01-31T12:00:00.000Z', Level: 'Information', Component: 'RCM', EventId: null, Text: 'something', Subject: null, Why: [], Node: null, Step: null, Change: null, ...fields,
+  Id: null,
+  Time: '2026-01-31T12:00:00.000Z',
+  Level: 'Information',
+  Component: 'RCM',
+  EventId: null,
+  Text: 'something',
+  Subject: null,
+  Why: [],
+  Node: null,
+  Step: null,
+  Change: null,
+  ...fields,
 });
 const texts = (entries: readonly Notice[]) => entries.map((one) => one.Text);
 const at = (second: number) => new Date(Date.UTC(2026, 0, 31, 12, 0, second)).toISOString();
 
 describe('the history', () => {
   test('is newest first, and within one moment by the place in the log', () => {
-    const list = merged([], [
-      notice({ Id: '9.0', Time: at(1), Text: 'first' }),
-      notice({ Id: '10.1', Time: at(2), Text: 'third' }),
-      notice({ Id: '10.0', Time: at(2), Text: 'second' }),
-      notice({ Id: '100.0', Time: at(2), Text: 'fourth' }),
-    ]);
+    const list = merged(
+      [],
+      [
+        notice({ Id: '9.0', Time: at(1), Text: 'first' }),
+        notice({ Id: '10.1', Time: at(2), Text: 'third' }),
+        notice({ Id: '10.0', Time: at(2), Text: 'second' }),
+        notice({ Id: '100.0', Time: at(2), Text: 'fourth' }),
+      ],
+    );
     expect(texts(list)).toEqual(['fourth', 'third', 'second', 'first']);
   });
 
@@ -35,26 +49,41 @@ describe('the history', () => {
   });
 
   test('takes in late what happened early', () => {
-    const list = merged(merged([], [notice({ Id: '5.0', Time: at(5), Text: 'late' })]), [notice({ Id: '2.0', Time: at(2), Text: 'early' })]);
+    const list = merged(merged([], [notice({ Id: '5.0', Time: at(5), Text: 'late' })]), [
+      notice({ Id: '2.0', Time: at(2), Text: 'early' }),
+    ]);
     expect(texts(list)).toEqual(['late', 'early']);
   });
 
   test('has a limit and forgets the oldest', () => {
-    const many = Array.from({ length: HISTORY_LIMIT + 10 }, (_, i) => notice({ Id: `${i + 1}.0`, Time: new Date(i).toISOString(), Text: String(i) }));
+    const many = Array.from({ length: HISTORY_LIMIT + 10 }, (_, i) =>
+      notice({ Id: `${i + 1}.0`, Time: new Date(i).toISOString(), Text: String(i) }),
+    );
     const list = merged([], many);
     expect(list.length).toBe(HISTORY_LIMIT);
     expect(list.at(-1)?.Text).toBe('10');
   });
 
-  test('bears a notice without a time', () => expect(merged([], [notice({ Id: '1.0', Time: '' }), notice({ Id: '2.0' })]).length).toBe(2));
+  test('bears a notice without a time', () =>
+    expect(merged([], [notice({ Id: '1.0', Time: '' }), notice({ Id: '2.0' })]).length).toBe(2));
 });
 
-const SAMPLE = merged([], [
-  notice({ Id: '1.0', Time: at(1), Level: 'Debug', Text: 'detail' }),
-  notice({ Id: '2.0', Time: at(2), Text: 'Group Web moved to n2', Subject: { Kind: 'Group', Name: 'Web' } }),
-  notice({ Id: '3.0', Time: at(3), Level: 'Error', EventId: 1069, Text: 'Resource App failed', Subject: { Kind: 'Resource', Name: 'App' } }),
-  notice({ Id: null, Time: at(4), Level: 'Critical', Component: 'QUORUM', EventId: 1177, Text: 'lost', Node: 'n1' }),
-]);
+const SAMPLE = merged(
+  [],
+  [
+    notice({ Id: '1.0', Time: at(1), Level: 'Debug', Text: 'detail' }),
+    notice({ Id: '2.0', Time: at(2), Text: 'Group Web moved to n2', Subject: { Kind: 'Group', Name: 'Web' } }),
+    notice({
+      Id: '3.0',
+      Time: at(3),
+      Level: 'Error',
+      EventId: 1069,
+      Text: 'Resource App failed',
+      Subject: { Kind: 'Resource', Name: 'App' },
+    }),
+    notice({ Id: null, Time: at(4), Level: 'Critical', Component: 'QUORUM', EventId: 1177, Text: 'lost', Node: 'n1' }),
+  ],
+);
 
 describe('the filter', () => {
   test.each<[string, Partial<Filter>, string[]]>([
@@ -67,8 +96,13 @@ describe('the filter', () => {
     ['an event id', { text: '1069' }, ['Resource App failed']],
     ['words in any order', { text: 'n2 web' }, ['Group Web moved to n2']],
     ['a component', { text: 'quorum' }, ['lost']],
-    ['a span', { span: { from: Date.parse(at(2)), to: Date.parse(at(3)) } }, ['Resource App failed', 'Group Web moved to n2']],
+    [
+      'a span',
+      { span: { from: Date.parse(at(2)), to: Date.parse(at(3)) } },
+      ['Resource App failed', 'Group Web moved to n2'],
+    ],
   ])('%s', (_, asked, expected) => expect(texts(filtered(SAMPLE, { ...EVERYTHING, ...asked }))).toEqual(expected));
 
-  test('a notice about nothing is about no object', () => expect(isAbout(notice({}), { Kind: 'Node', Name: 'n1' })).toBe(false));
+  test('a notice about nothing is about no object', () =>
+    expect(isAbout(notice({}), { Kind: 'Node', Name: 'n1' })).toBe(false));
 });

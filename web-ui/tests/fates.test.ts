@@ -11,7 +11,15 @@ const lane = (name: string, ...spans: [number, GroupLook, string][]): Lane<Group
   name,
   spans: spans.map(([from, look, owner], i): Span<GroupLook> => ({ from, to: spans[i + 1]?.[0] ?? END, look, owner })),
 });
-const group = (name: string, OwnerNode: string, State: Group['State'] = 'Online'): Group => ({ Name: name, State, OwnerNode, PreferredOwners: [], Resources: ['r'], Core: false, Waiting: [] });
+const group = (name: string, OwnerNode: string, State: Group['State'] = 'Online'): Group => ({
+  Name: name,
+  State,
+  OwnerNode,
+  PreferredOwners: [],
+  Resources: ['r'],
+  Core: false,
+  Waiting: [],
+});
 const lanes = [
   lane('a', [0, 'online', 'n41'], [10_000, 'away', 'n41'], [11_200, 'online', 'n1']),
   lane('b', [0, 'online', 'n42'], [10_000, 'away', 'n42'], [14_200, 'online', 'n2']),
@@ -21,7 +29,15 @@ const lanes = [
   lane('f', [0, 'online', 'n2'], [10_100, 'away', 'n2'], [10_400, 'online', 'n2']),
   lane('g', [0, 'away', 'n4']),
 ];
-const groups = [group('a', 'n1'), group('b', 'n2'), group('c', 'n3'), group('d', 'n1'), group('e', 'n1', 'Offline'), group('f', 'n2'), group('g', 'n4', 'Failed')];
+const groups = [
+  group('a', 'n1'),
+  group('b', 'n2'),
+  group('c', 'n3'),
+  group('d', 'n1'),
+  group('e', 'n1', 'Offline'),
+  group('f', 'n2'),
+  group('g', 'n4', 'Failed'),
+];
 
 describe('groups by fate', () => {
   const told = fates(groups, lanes, incident, END);
@@ -42,6 +58,12 @@ describe('groups by fate', () => {
     expect(early).toMatchObject({ state: '1 away', isBad: true });
     expect(recovered(early?.members ?? [], 1)).toBeNull();
   });
-  test('are one line when nothing has happened', () => expect(fates(groups.slice(3, 5), lanes, undefined, END).map((one) => one.title)).toEqual(['2 groups']));
-  test.each([[['n1'], 'n1'], [['n3', 'n1', 'n2'], 'n1 to n3'], [['a', 'n1'], 'a and n1'], [['n1', 'n3', 'n5', 'n9'], '4 nodes']])('%j are %s', (names, text) => expect(places(names)).toBe(text));
+  test('are one line when nothing has happened', () =>
+    expect(fates(groups.slice(3, 5), lanes, undefined, END).map((one) => one.title)).toEqual(['2 groups']));
+  test.each([
+    [['n1'], 'n1'],
+    [['n3', 'n1', 'n2'], 'n1 to n3'],
+    [['a', 'n1'], 'a and n1'],
+    [['n1', 'n3', 'n5', 'n9'], '4 nodes'],
+  ])('%j are %s', (names, text) => expect(places(names)).toBe(text));
 });

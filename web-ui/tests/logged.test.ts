@@ -6,15 +6,21 @@ import { flagReasons, flags } from '../src/drawing/drawing';
 import { at, gaps } from '../src/lib/lanes';
 import { clock, logged, type Past } from '../src/report/logged';
 
-const past = JSON.parse(readFileSync(join(import.meta.dirname, '../../cluster-config/tests/exports/failover.json'), 'utf8')) as Past;
+const past = JSON.parse(
+  readFileSync(join(import.meta.dirname, '../../cluster-config/tests/exports/failover.json'), 'utf8'),
+) as Past;
 const drawn = logged(past);
 const time = (of: string) => Date.parse(`2026-02-03T${of}Z`);
 const lane = (name: string) => drawn?.groups.find((one) => one.name === name);
-const lengths = (name: string) => gaps((lane(name) ?? drawn?.nodes.find((one) => one.name === name))?.spans ?? []).map((gap) => gap.to - gap.from);
+const lengths = (name: string) =>
+  gaps((lane(name) ?? drawn?.nodes.find((one) => one.name === name))?.spans ?? []).map((gap) => gap.to - gap.from);
 
 describe('the log of a real cluster', () => {
   test('shows who was where, before and after a failover', () => {
-    expect([time('13:00:00'), time('13:50:00')].map((when) => at(lane('Files'), when)?.owner)).toEqual(['farm2', 'farm1']);
+    expect([time('13:00:00'), time('13:50:00')].map((when) => at(lane('Files'), when)?.owner)).toEqual([
+      'farm2',
+      'farm1',
+    ]);
     expect(lane('Print')?.spans.map((span) => [span.look, span.owner])).toEqual([['online', 'farm3']]);
   });
   test('has a gap for each outage, as long as it was', () => {
@@ -31,7 +37,11 @@ describe('the log of a real cluster', () => {
     if (on === undefined) throw new Error('nothing is drawn');
     const all = flags(on, 1200);
     expect(all.map((flag) => flag.text)).toEqual(['SQL failed', 'farm2 died', 'farm2 back']);
-    const lines = (text: string) => flagReasons(on, all.find((flag) => flag.text === text)!).entries.map((entry) => entry.Text);
+    const lines = (text: string) =>
+      flagReasons(
+        on,
+        all.find((flag) => flag.text === text)!,
+      ).entries.map((entry) => entry.Text);
     expect(lines('SQL failed')[0]).toBe('Resource SQL Server IsAlive has indicated failure.');
     expect(lines('farm2 died').join('\n')).toMatch(/All routes .* are down\n.*New View/);
   });

@@ -6,9 +6,24 @@ import { EPISODE_GAP_MS, episodes, EVERYBODY, parts, slots, tokens, without } fr
 import { outline } from '../src/lib/ring';
 
 const voter = (Node: string, Vote: number, Up = true, Why: string | null = null) => ({ Node, Vote, Up, Why });
-const WITNESS = { Kind: 'Disk', Resource: 'Disk 1', DynamicWeight: 1, HostNode: 'n1', Epoch: 4, Healthy: true, Why: null };
+const WITNESS = {
+  Kind: 'Disk',
+  Resource: 'Disk 1',
+  DynamicWeight: 1,
+  HostNode: 'n1',
+  Epoch: 4,
+  Healthy: true,
+  Why: null,
+};
 const told = (fields: Record<string, unknown>): Quorum => {
-  const quorum = shapes.quorum({ Voters: [voter('n1', 1), voter('n2', 1), voter('n3', 0, true, 'given up')], Witness: WITNESS, Votes: 3, Needed: 2, Present: 3, ...fields });
+  const quorum = shapes.quorum({
+    Voters: [voter('n1', 1), voter('n2', 1), voter('n3', 0, true, 'given up')],
+    Witness: WITNESS,
+    Votes: 3,
+    Needed: 2,
+    Present: 3,
+    ...fields,
+  });
   if (quorum === null) throw new Error('the test tells of voters');
   return quorum;
 };
@@ -24,19 +39,27 @@ describe('tokens', () => {
     ]);
   });
   test.each([
-    [{ ...WITNESS, HostNode: null, Epoch: null, DynamicWeight: 0, Healthy: false, Why: 'not usable' }, 'votes nowhere; not usable'],
+    [
+      { ...WITNESS, HostNode: null, Epoch: null, DynamicWeight: 0, Healthy: false, Why: 'not usable' },
+      'votes nowhere; not usable',
+    ],
     [{ ...WITNESS, Healthy: false }, 'last on n1, epoch 4'],
     [{ ...WITNESS, DynamicWeight: 0, Why: 'not needed' }, 'on n1, epoch 4; not needed'],
   ])('%j is noted as %s', (witness, note) => expect(tokens(told({ Witness: witness })).at(-1)?.note).toBe(note));
-  test('a cluster without a witness has none', () => expect(tokens(told({ Witness: null })).every((one) => one.kind === 'node')).toBe(true));
+  test('a cluster without a witness has none', () =>
+    expect(tokens(told({ Witness: null })).every((one) => one.kind === 'node')).toBe(true));
 });
 
 describe('a node whose processes do not run', () => {
   test('has no vote to give, though the cluster has not missed it yet', () => {
-    const quorum = without(told({ Witness: { ...WITNESS, DynamicWeight: 0 }, Voters: [voter('n1', 1), voter('n2', 1), voter('n3', 1)] }), ['n2']);
+    const quorum = without(
+      told({ Witness: { ...WITNESS, DynamicWeight: 0 }, Voters: [voter('n1', 1), voter('n2', 1), voter('n3', 1)] }),
+      ['n2'],
+    );
     expect([quorum.Present, quorum.Votes, quorum.Voters.map((one) => one.Up)]).toEqual([2, 3, [true, false, true]]);
   });
-  test('takes the vote of the witness along', () => expect(without(told({}), ['n1'])).toMatchObject({ Present: 1, Witness: { Healthy: false } }));
+  test('takes the vote of the witness along', () =>
+    expect(without(told({}), ['n1'])).toMatchObject({ Present: 1, Witness: { Healthy: false } }));
   test('that was missed long ago changes nothing', () => expect(without(told({}), ['n4']).Present).toBe(3));
 });
 
@@ -45,14 +68,25 @@ describe('slots', () => {
     [{ Votes: 3, Needed: 2, Present: 1 }, 'xN,-N,--'],
     [{ Votes: 1, Needed: 1, Present: 1 }, 'xN'],
     [{ Votes: 0, Needed: 1, Present: 0 }, '-N'],
-  ])('%j', (fields, drawn) => expect(slots(told(fields)).map((one) => (one.present ? 'x' : '-') + (one.needed ? 'N' : '-')).join()).toBe(drawn));
+  ])('%j', (fields, drawn) =>
+    expect(
+      slots(told(fields))
+        .map((one) => (one.present ? 'x' : '-') + (one.needed ? 'N' : '-'))
+        .join(),
+    ).toBe(drawn),
+  );
 });
 
 describe('parts', () => {
   const lab = (cut: string[], processes: Record<string, string> = {}): Lab => {
     const names = ['n1', 'n2', 'n3', 'n4'];
-    const links = names.flatMap((From) => names.filter((To) => To !== From).map((To) => ({ From, To, Cut: cut.includes(`${From}${To}`) })));
-    const got = shapes.lab({ Nodes: names.map((Name) => ({ Name, Process: processes[Name] ?? 'running' })), Links: links });
+    const links = names.flatMap((From) =>
+      names.filter((To) => To !== From).map((To) => ({ From, To, Cut: cut.includes(`${From}${To}`) })),
+    );
+    const got = shapes.lab({
+      Nodes: names.map((Name) => ({ Name, Process: processes[Name] ?? 'running' })),
+      Links: links,
+    });
     if (got === null) throw new Error('the test makes a lab');
     return got;
   };
@@ -79,29 +113,61 @@ describe('parts', () => {
 describe('episodes', () => {
   const START = Date.parse('2026-01-31T12:00:00.000Z');
   const notice = (ms: number, step: Step | null, node: string | null, subject: string | null = null): Notice => ({
-    Id: null, Time: new Date(START + ms).toISOString(), Level: 'Information', Component: 'QUORUM', EventId: null, Text: `${step}`, Why: [], Node: node, Step: step, Change: null,
+    Id: null,
+    Time: new Date(START + ms).toISOString(),
+    Level: 'Information',
+    Component: 'QUORUM',
+    EventId: null,
+    Text: `${step}`,
+    Why: [],
+    Node: node,
+    Step: step,
+    Change: null,
     Subject: subject === null ? null : { Kind: 'Node', Name: subject },
   });
   test('are told apart by the pause between them, newest first, each from its own start', () => {
     const second = 2 * EPISODE_GAP_MS;
-    const got = episodes([notice(second + 40, 'Hosted', null, 'n2'), notice(0, 'Challenge', 'n2'), notice(350, 'Lost', 'n2'), notice(second, 'Challenge', 'n10'), notice(100, 'Said', 'n1'), notice(200, null, 'n1')]);
+    const got = episodes([
+      notice(second + 40, 'Hosted', null, 'n2'),
+      notice(0, 'Challenge', 'n2'),
+      notice(350, 'Lost', 'n2'),
+      notice(second, 'Challenge', 'n10'),
+      notice(100, 'Said', 'n1'),
+      notice(200, null, 'n1'),
+    ]);
     expect(got.map((one) => [one.outcome, one.lanes.join(), one.marks.map((mark) => mark.after).join()])).toEqual([
       ['Hosted', 'n2,n10', '0,40'],
       ['Lost', 'n1,n2', '0,100,350'],
     ]);
   });
   test('end when the witness is hosted and something else begins', () => {
-    const steps: [number, Step][] = [[0, 'Challenge'], [50, 'Hosted'], [80, 'TakenOver'], [150, 'Hosted'], [1100, 'Said'], [1300, 'Ended'], [2600, 'Needed']];
+    const steps: [number, Step][] = [
+      [0, 'Challenge'],
+      [50, 'Hosted'],
+      [80, 'TakenOver'],
+      [150, 'Hosted'],
+      [1100, 'Said'],
+      [1300, 'Ended'],
+      [2600, 'Needed'],
+    ];
     const got = episodes(steps.map(([ms, step]) => notice(ms, step, 'n1')));
-    expect(got.map((one) => one.marks.map((mark) => mark.step).join())).toEqual(['Ended,Needed', 'Challenge,Hosted,TakenOver,Hosted,Said']);
+    expect(got.map((one) => one.marks.map((mark) => mark.step).join())).toEqual([
+      'Ended,Needed',
+      'Challenge,Hosted,TakenOver,Hosted,Said',
+    ]);
   });
-  test('what a resource says while nobody arbitrates is none', () => expect(episodes([notice(0, 'Said', 'n1')])).toEqual([]));
-  test('what no node in particular did has a lane of its own, below', () => expect(episodes([notice(0, 'Refused', null), notice(1, 'Ended', 'n1')])[0]?.lanes).toEqual(['n1', EVERYBODY]));
-  test('a step without a time is left out', () => expect(episodes([{ ...notice(0, 'Won', 'n1'), Time: 'soon' }])).toEqual([]));
+  test('what a resource says while nobody arbitrates is none', () =>
+    expect(episodes([notice(0, 'Said', 'n1')])).toEqual([]));
+  test('what no node in particular did has a lane of its own, below', () =>
+    expect(episodes([notice(0, 'Refused', null), notice(1, 'Ended', 'n1')])[0]?.lanes).toEqual(['n1', EVERYBODY]));
+  test('a step without a time is left out', () =>
+    expect(episodes([{ ...notice(0, 'Won', 'n1'), Time: 'soon' }])).toEqual([]));
 });
 
 describe('a message of quorum with less than promised', () => {
-  test.each([[null], [3], [{}], [{ Voters: 'many' }]])('%j is none', (value) => expect(shapes.quorum(value)).toBeNull());
+  test.each([[null], [3], [{}], [{ Voters: 'many' }]])('%j is none', (value) =>
+    expect(shapes.quorum(value)).toBeNull(),
+  );
   test('keeps what can be shown', () => {
     const got = shapes.quorum({ Voters: [{ Node: 'n1' }, {}, null], Witness: {}, Explanation: 'none' });
     expect(got?.Voters).toEqual([{ Node: 'n1', Vote: 0, Up: false, Why: null }]);
@@ -109,5 +175,7 @@ describe('a message of quorum with less than promised', () => {
     expect([got?.Votes, got?.Needed, got?.Present, got?.Explanation]).toEqual([0, 1, 0, []]);
   });
   test('an unknown step is none', () => expect(shapes.notice({ Text: 't', Step: 'Dance' })?.Step).toBeNull());
-  test.each([[null], [7], [{}]])('%j has no steps', (value) => expect(shapes.steps(value)).toEqual({ Steps: [], Silent: [] }));
+  test.each([[null], [7], [{}]])('%j has no steps', (value) =>
+    expect(shapes.steps(value)).toEqual({ Steps: [], Silent: [] }),
+  );
 });

@@ -21,16 +21,21 @@ import { lines, meaning } from '../src/sim/words';
 const ROOT = join(import.meta.dirname, '../..');
 const module = new WebAssembly.Module(readFileSync(join(ROOT, 'web-ui/public/engine.wasm')));
 const folder = join(ROOT, 'examples/scenarios');
-const files = readdirSync(folder, { recursive: true }).map(String).filter((name) => name.endsWith('.scenario')).sort();
+const files = readdirSync(folder, { recursive: true })
+  .map(String)
+  .filter((name) => name.endsWith('.scenario'))
+  .sort();
 const text = (file: string) => readFileSync(join(folder, file), 'utf8');
 const script = (file: string) => text(file).split(/^---$/m)[0] ?? '';
-const THREE = 'nodes 3\ngroup Web on n1\nresource App in Web\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n';
+const THREE =
+  'nodes 3\ngroup Web on n1\nresource App in Web\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n';
 
 /** Plays a story to its end in slices of so many ms. */
 function played(file: string, slice: number): { log: string[]; failures: string[] } {
   const run = new Run(module);
   let progress = run.ask<Progress>({ Open: { text: text(file) } });
-  for (let to = 0; !progress.Ended; to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : slice)) progress = run.ask<Progress>({ Run: { to } });
+  for (let to = 0; !progress.Ended; to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : slice))
+    progress = run.ask<Progress>({ Run: { to } });
   return { log: run.ask<{ Log: string[] }>('Story').Log, failures: progress.Failures };
 }
 
@@ -94,28 +99,56 @@ describe('an answer', () => {
     expect(web?.back).toBeLessThan(2000);
     expect(told.withoutQuorum).toBe(0);
   });
-  test('is a sentence', () => expect(answer(['kill n1'], told, null).title).toMatch(/^If n1 dies, Web.* moves? and quorum is kept$/));
-  test.each([[[1200, 1400], '1.2 to 1.4 s'], [[900, 1400], '900 ms to 1.4 s'], [[1210, 1190], '1.2 s']])('%j is %s', (values, words) => expect(range(values)).toBe(words));
+  test('is a sentence', () =>
+    expect(answer(['kill n1'], told, null).title).toMatch(/^If n1 dies, Web.* moves? and quorum is kept$/));
+  test.each([
+    [[1200, 1400], '1.2 to 1.4 s'],
+    [[900, 1400], '900 ms to 1.4 s'],
+    [[1210, 1190], '1.2 s'],
+  ])('%j is %s', (values, words) => expect(range(values)).toBe(words));
 });
 
 describe('words', () => {
   const actions = [
-    does.killNode('n1'), does.startNode('n1'), does.freezeNode('n1'), does.thawNode('n1'), does.pauseNode('n1', true), does.resumeNode('n1', 'Immediate'),
-    does.moveGroup('Web', 'n2'), does.moveGroup('Web'), does.onlineGroup('Web'), does.offlineGroup('Web'), does.failResource('App'), does.offlineResource('App'),
-    does.setLink('n1', 'n2', true), does.setLink('n1', 'n2', false), does.healAll(), does.setGroupProperty('Web', 'Priority', 1000), does.setClusterProperty('SameSubnetThreshold', 8),
+    does.killNode('n1'),
+    does.startNode('n1'),
+    does.freezeNode('n1'),
+    does.thawNode('n1'),
+    does.pauseNode('n1', true),
+    does.resumeNode('n1', 'Immediate'),
+    does.moveGroup('Web', 'n2'),
+    does.moveGroup('Web'),
+    does.onlineGroup('Web'),
+    does.offlineGroup('Web'),
+    does.failResource('App'),
+    does.offlineResource('App'),
+    does.setLink('n1', 'n2', true),
+    does.setLink('n1', 'n2', false),
+    does.healAll(),
+    does.setGroupProperty('Web', 'Priority', 1000),
+    does.setClusterProperty('SameSubnetThreshold', 8),
   ];
-  test.each(actions.map((action) => [action.command, action] as const))('%s has a line that the simulator understands', (_, action) => {
-    const said = action.requests.flatMap((request) => lines(request, []) ?? ['no line']);
-    const run = new Run(module);
-    run.open({ Open: { text: THREE } });
-    // It may be refused, but never for want of understanding.
-    try {
-      run.act(said);
-    } catch (error) {
-      expect(String(error)).not.toMatch(/expected|Write:|verb|no line/);
-    }
-  });
-  test.each([['kill n1', 'n1 dies'], ['kill n1 n2', 'n1 and n2 die together'], ['fail "Web Server"', 'Web Server fails'], ['cut n1 n2', 'n1 and n2 cannot hear each other'], ['set X 1', 'set X 1']])('%s means %s', (line, words) => expect(meaning(line)).toBe(words));
+  test.each(actions.map((action) => [action.command, action] as const))(
+    '%s has a line that the simulator understands',
+    (_, action) => {
+      const said = action.requests.flatMap((request) => lines(request, []) ?? ['no line']);
+      const run = new Run(module);
+      run.open({ Open: { text: THREE } });
+      // It may be refused, but never for want of understanding.
+      try {
+        run.act(said);
+      } catch (error) {
+        expect(String(error)).not.toMatch(/expected|Write:|verb|no line/);
+      }
+    },
+  );
+  test.each([
+    ['kill n1', 'n1 dies'],
+    ['kill n1 n2', 'n1 and n2 die together'],
+    ['fail "Web Server"', 'Web Server fails'],
+    ['cut n1 n2', 'n1 and n2 cannot hear each other'],
+    ['set X 1', 'set X 1'],
+  ])('%s means %s', (line, words) => expect(meaning(line)).toBe(words));
   test('a story fits into an address', async () => {
     const whole = script('quorum/two-nodes-with-disk.scenario');
     const code = await packed(whole);
@@ -125,17 +158,25 @@ describe('words', () => {
 });
 
 describe('lessons', () => {
-  test.each(files.filter((file) => file.startsWith('quorum')))('%s asks something, and its story can be read', (file) => {
-    const course = new Run(module).open({ Open: { text: script(file) } });
-    expect(course.failures).toEqual([]);
-    const asked = questions(course);
-    expect(asked.length).toBeGreaterThan(0);
-    // Who says yes to everything is wrong somewhere.
-    expect(new Set(asked.map((one) => one.isTrue))).toEqual(new Set([true, false]));
-    expect(asked.filter((one) => one.isTrue && one.claim !== one.truth)).toEqual([]);
-    expect(story(script(file)).join(' ').length).toBeGreaterThan(80);
-  });
-  test.each([['expect not Web Online on n1', 'Web is online on n1.', false], ['until witness on n2 within 10s', 'The witness votes on n2.', true], ['expect votes n1 witness', 'The votes that count are those of n1 and the witness.', true], ['until n3 is Up within 30s', 'n3 is up.', true]])('%s claims: %s', (line, words, isTrue) => expect(claim(line)).toEqual({ text: words, isTrue }));
+  test.each(files.filter((file) => file.startsWith('quorum')))(
+    '%s asks something, and its story can be read',
+    (file) => {
+      const course = new Run(module).open({ Open: { text: script(file) } });
+      expect(course.failures).toEqual([]);
+      const asked = questions(course);
+      expect(asked.length).toBeGreaterThan(0);
+      // Who says yes to everything is wrong somewhere.
+      expect(new Set(asked.map((one) => one.isTrue))).toEqual(new Set([true, false]));
+      expect(asked.filter((one) => one.isTrue && one.claim !== one.truth)).toEqual([]);
+      expect(story(script(file)).join(' ').length).toBeGreaterThan(80);
+    },
+  );
+  test.each([
+    ['expect not Web Online on n1', 'Web is online on n1.', false],
+    ['until witness on n2 within 10s', 'The witness votes on n2.', true],
+    ['expect votes n1 witness', 'The votes that count are those of n1 and the witness.', true],
+    ['until n3 is Up within 30s', 'n3 is up.', true],
+  ])('%s claims: %s', (line, words, isTrue) => expect(claim(line)).toEqual({ text: words, isTrue }));
   test('what is done claims nothing', () => expect(claim('kill n1')).toBeNull());
 });
 
@@ -145,11 +186,14 @@ describe('what the nodes hold together', () => {
   const newest = shapes.snapshot(course.last);
   const all = newest === null ? null : lanes(newest, history, course.began, course.began + course.end);
   const held = newest === null || all === null ? null : together(newest, history, all);
-  test('the disk goes from its dead owner to the one that has won it', () => expect(held?.witness?.spans.map((span) => span.owner)).toEqual(['n1', null, 'n2']));
+  test('the disk goes from its dead owner to the one that has won it', () =>
+    expect(held?.witness?.spans.map((span) => span.owner)).toEqual(['n1', null, 'n2']));
   test('the votes are lost until then, and the engine says which are in force', () => {
     expect(held?.votes.spans.map((span) => span.look)).toContain('lost');
     expect(held?.votes.spans[0]?.texts).toContain('n1 n2 disk');
-    expect(new Set(held?.votes.spans.map((span) => /of (\d)/.exec(span.texts?.[0] ?? '')?.[1])).size).toBeGreaterThan(1);
+    expect(new Set(held?.votes.spans.map((span) => /of (\d)/.exec(span.texts?.[0] ?? '')?.[1])).size).toBeGreaterThan(
+      1,
+    );
   });
 });
 

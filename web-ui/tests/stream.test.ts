@@ -1,6 +1,14 @@
 /** The live connection in a world without real time: what it does when the stream breaks, falls silent or lies. */
 import { beforeEach, describe, expect, test } from 'vitest';
-import { backoff, BACKOFF_MS, SILENCE_MS, Stream, type Connection, type Source, type Surroundings } from '../src/lib/api/stream';
+import {
+  backoff,
+  BACKOFF_MS,
+  SILENCE_MS,
+  Stream,
+  type Connection,
+  type Source,
+  type Surroundings,
+} from '../src/lib/api/stream';
 
 class FakeSource implements Source {
   isClosed = false;
@@ -51,7 +59,12 @@ class World implements Surroundings {
   }
 }
 
-const snapshot = (Applied: number) => ({ Cluster: { Name: 'C', Applied, Quorate: true, Leader: 'n1' }, Nodes: [], Groups: [], Resources: [] });
+const snapshot = (Applied: number) => ({
+  Cluster: { Name: 'C', Applied, Quorate: true, Leader: 'n1' },
+  Nodes: [],
+  Groups: [],
+  Resources: [],
+});
 
 let world: World;
 let states: Connection[];
@@ -64,7 +77,11 @@ beforeEach(() => {
   states = [];
   heard = [];
   stream = new Stream(
-    { onConnection: (state) => states.push(state), onSnapshot: (one) => heard.push(`snapshot ${one.Cluster.Applied}`), onNotice: (one) => heard.push(`notice ${one.Text}`) },
+    {
+      onConnection: (state) => states.push(state),
+      onSnapshot: (one) => heard.push(`snapshot ${one.Cluster.Applied}`),
+      onNotice: (one) => heard.push(`notice ${one.Text}`),
+    },
     world,
   );
 });
@@ -139,11 +156,14 @@ describe('the stream', () => {
     expect(last()).toMatchObject({ kind: 'waiting', attempt: 1 });
   });
 
-  test.each([['not json'], ['null'], ['[]'], ['{}'], ['{"Cluster":{}}'], ['{"Cluster":{"Name":""}}'], ['"text"']])('a snapshot that is %s is passed over', (body) => {
-    world.source.tell('snapshot', body);
-    expect(heard).toEqual([]);
-    expect(last()).toEqual({ kind: 'connecting', attempt: 0 });
-  });
+  test.each([['not json'], ['null'], ['[]'], ['{}'], ['{"Cluster":{}}'], ['{"Cluster":{"Name":""}}'], ['"text"']])(
+    'a snapshot that is %s is passed over',
+    (body) => {
+      world.source.tell('snapshot', body);
+      expect(heard).toEqual([]);
+      expect(last()).toEqual({ kind: 'connecting', attempt: 0 });
+    },
+  );
 
   test('is over when it is closed', async () => {
     stream.close();

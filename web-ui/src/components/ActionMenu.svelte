@@ -65,7 +65,17 @@
 >
   {#if icon !== undefined}<Icon name={icon} size={12} />{/if}{label}<Icon name="down" size={11} />
 </button>
-<div bind:this={list} {id} class="list" popover="auto" role="menu" tabindex="-1" aria-label="{label} {object}" ontoggle={toggled} onkeydown={keyed}>
+<div
+  bind:this={list}
+  {id}
+  class="list"
+  popover="auto"
+  role="menu"
+  tabindex="-1"
+  aria-label="{label} {object}"
+  ontoggle={toggled}
+  onkeydown={keyed}
+>
   {#each items as item (item.key)}
     <button
       type="button"

@@ -52,7 +52,13 @@
   const x = (mark: Mark) => LEFT + (mark.after / length) * Math.max(40, width - LEFT - RIGHT);
   const y = (lane: string) => TOP + LANE * ((shown?.lanes.indexOf(lane) ?? 0) + 0.5);
   const height = $derived(TOP + LANE * (shown?.lanes.length ?? 1) + 18);
-  const ticks = $derived([0, 0.5, 1].map((share) => ({ x: LEFT + share * Math.max(40, width - LEFT - RIGHT), text: `+${span(share * length)}`, anchor: share === 0 ? 'start' : share === 1 ? 'end' : 'middle' })));
+  const ticks = $derived(
+    [0, 0.5, 1].map((share) => ({
+      x: LEFT + share * Math.max(40, width - LEFT - RIGHT),
+      text: `+${span(share * length)}`,
+      anchor: share === 0 ? 'start' : share === 1 ? 'end' : 'middle',
+    })),
+  );
 </script>
 
 <section class="arbitration" aria-label="Arbitrations" data-testid="arbitration" data-steps={shown?.marks.length ?? 0}>
@@ -61,27 +67,62 @@
     {#if shown !== null}
       <span class="when">{clock(shown.from)}, {span(shown.to - shown.from)}</span>
       <span class="turn">
-        <button type="button" class="small" aria-label="Earlier arbitration" disabled={back >= all.length - 1} onclick={() => (back = Math.min(back + 1, all.length - 1))}>‹</button>
+        <button
+          type="button"
+          class="small"
+          aria-label="Earlier arbitration"
+          disabled={back >= all.length - 1}
+          onclick={() => (back = Math.min(back + 1, all.length - 1))}
+        >
+          ‹
+        </button>
         <span>{all.length - Math.min(back, all.length - 1)} of {all.length}</span>
-        <button type="button" class="small" aria-label="Later arbitration" disabled={back <= 0} onclick={() => (back = Math.max(0, back - 1))}>›</button>
+        <button
+          type="button"
+          class="small"
+          aria-label="Later arbitration"
+          disabled={back <= 0}
+          onclick={() => (back = Math.max(0, back - 1))}
+        >
+          ›
+        </button>
       </span>
     {/if}
   </div>
   {#if shown === null}
     <p class="none">
       No arbitration yet. It comes to one when exactly one vote is missing and the witness has it.
-      {den.quorum?.Witness === null ? 'There is no witness now.' : den.lab === null ? '' : 'Try: kill the node that hosts the witness.'}
+      {den.quorum?.Witness === null
+        ? 'There is no witness now.'
+        : den.lab === null
+          ? ''
+          : 'Try: kill the node that hosts the witness.'}
     </p>
   {:else}
     <div class="lanes" bind:clientWidth={width}>
-      <svg {width} {height} role="img" aria-label="Steps of the arbitration: {shown.marks.length}, on {shown.lanes.join(', ')}">
+      <svg
+        {width}
+        {height}
+        role="img"
+        aria-label="Steps of the arbitration: {shown.marks.length}, on {shown.lanes.join(', ')}"
+      >
         {#each shown.lanes as lane (lane)}
           <line class="way" x1={LEFT} x2={width - 4} y1={y(lane)} y2={y(lane)} />
           <text class="who" x="0" y={y(lane) + 4}>{lane}</text>
         {/each}
-        {#each ticks as tick, i (i)}<text class="tick" x={tick.x} y={height - 3} text-anchor={tick.anchor}>{tick.text}</text>{/each}
+        {#each ticks as tick, i (i)}<text class="tick" x={tick.x} y={height - 3} text-anchor={tick.anchor}>
+            {tick.text}
+          </text>{/each}
         {#each shown.marks as mark (mark.key)}
-          <g class="sign" data-tone={stepTone(mark.step)} class:lit={lit === mark.key} role="img" aria-label="{spaced(mark.step)} at {mark.lane}" onpointerenter={() => (lit = mark.key)} onpointerleave={() => (lit = null)}>
+          <g
+            class="sign"
+            data-tone={stepTone(mark.step)}
+            class:lit={lit === mark.key}
+            role="img"
+            aria-label="{spaced(mark.step)} at {mark.lane}"
+            onpointerenter={() => (lit = mark.key)}
+            onpointerleave={() => (lit = null)}
+          >
             <title>{spaced(mark.step)}: {mark.text}</title>
             <circle cx={x(mark)} cy={y(mark.lane)} r={mark.step === 'Said' ? 3.5 : 6.5} />
           </g>
@@ -90,7 +131,15 @@
     </div>
     <ol bind:this={list}>
       {#each shown.marks as mark (mark.key)}
-        <li class:lit={lit === mark.key} class:said={mark.step === 'Said'} data-testid="step" data-step={mark.step} data-node={mark.lane} onpointerenter={() => (lit = mark.key)} onpointerleave={() => (lit = null)}>
+        <li
+          class:lit={lit === mark.key}
+          class:said={mark.step === 'Said'}
+          data-testid="step"
+          data-step={mark.step}
+          data-node={mark.lane}
+          onpointerenter={() => (lit = mark.key)}
+          onpointerleave={() => (lit = null)}
+        >
           <span class="mono after">+{span(mark.after)}</span>
           <span class="lane-name">{mark.lane}</span>
           <span class="step" data-tone={stepTone(mark.step)} title={STEP_WORDS[mark.step]}>{spaced(mark.step)}</span>
@@ -100,7 +149,11 @@
     </ol>
   {/if}
   {#if told.Silent.length > 0}
-    <p class="none"><Icon name="alert" size={12} /> {told.Silent.join(', ')} {told.Silent.length === 1 ? 'does' : 'do'} not answer; {told.Silent.length === 1 ? 'its' : 'their'} own steps are missing.</p>
+    <p class="none">
+      <Icon name="alert" size={12} />
+      {told.Silent.join(', ')}
+      {told.Silent.length === 1 ? 'does' : 'do'} not answer; {told.Silent.length === 1 ? 'its' : 'their'} own steps are missing.
+    </p>
   {/if}
 </section>
 

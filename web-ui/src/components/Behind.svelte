@@ -17,8 +17,18 @@
 </script>
 
 <nav aria-label="Pages">
-  <button type="button" class="btn" data-testid="to-board" onclick={() => (desk.page = 'board')}><Icon name="left" />Board</button>
-  {#each PAGES as [page, title] (page)}<button type="button" class="btn bare" class:here={desk.page === page} aria-current={desk.page === page ? 'page' : undefined} onclick={() => (desk.page = page)}>{title}</button>{/each}
+  <button type="button" class="btn" data-testid="to-board" onclick={() => (desk.page = 'board')}>
+    <Icon name="left" />Board
+  </button>
+  {#each PAGES as [page, title] (page)}<button
+      type="button"
+      class="btn bare"
+      class:here={desk.page === page}
+      aria-current={desk.page === page ? 'page' : undefined}
+      onclick={() => (desk.page = page)}
+    >
+      {title}
+    </button>{/each}
 </nav>
 <section class="board" data-testid="page-{desk.page}">
   {#if desk.page === 'registry'}
@@ -27,10 +37,24 @@
     <Types />
   {:else if desk.page === 'networks'}
     <Listing path="/networks" columns={['Name', 'State', 'Role']} empty="No networks." />
-    <Listing path="/network-interfaces" title="Interfaces" columns={['Name', 'Node', 'Network', 'State']} empty="No interfaces." />
+    <Listing
+      path="/network-interfaces"
+      title="Interfaces"
+      columns={['Name', 'Node', 'Network', 'State']}
+      empty="No interfaces."
+    />
   {:else if desk.page === 'sets'}
-    <Listing path="/group-sets" columns={['Name', 'Groups', 'DependsOn']} empty="No group sets: cluster group-set create NAME" />
-    <Listing path="/affinity-rules" title="Affinity rules" columns={['Name', 'RuleType', 'Groups']} empty="No affinity rules: cluster affinity-rule create NAME --type DifferentNode" />
+    <Listing
+      path="/group-sets"
+      columns={['Name', 'Groups', 'DependsOn']}
+      empty="No group sets: cluster group-set create NAME"
+    />
+    <Listing
+      path="/affinity-rules"
+      title="Affinity rules"
+      columns={['Name', 'RuleType', 'Groups']}
+      empty="No affinity rules: cluster affinity-rule create NAME --type DifferentNode"
+    />
   {:else}
     <Files />
   {/if}

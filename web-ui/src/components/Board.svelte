@@ -32,18 +32,34 @@
   /** Ordinary groups first; those without resources only when asked for. */
   const groups = $derived(
     [...den.groups]
-      .filter((group) => filter === 'all' || (filter === 'moved' ? course.moved.has(group.Name) : filter === 'off' ? group.State === 'Offline' : group.State === 'Failed'))
+      .filter(
+        (group) =>
+          filter === 'all' ||
+          (filter === 'moved'
+            ? course.moved.has(group.Name)
+            : filter === 'off'
+              ? group.State === 'Offline'
+              : group.State === 'Failed'),
+      )
       .sort((a, b) => Number(a.Core) - Number(b.Core) || a.Name.localeCompare(b.Name, undefined, { numeric: true })),
   );
   const full = $derived(groups.filter((group) => group.Resources.length > 0));
   const empty = $derived(groups.filter((group) => group.Resources.length === 0));
   const shown = $derived([...full, ...(isAllShown ? empty : [])].slice(0, isMany || isCrowd ? limit : Infinity));
 
-  const told = $derived(isCrowd && filter === 'all' && den.lanes !== null ? fates(full, den.lanes.groups, last, den.shownAt) : null);
+  const told = $derived(
+    isCrowd && filter === 'all' && den.lanes !== null ? fates(full, den.lanes.groups, last, den.shownAt) : null,
+  );
   /** The group that somebody has chosen, maybe by one of its resources. */
   const chosen = $derived.by(() => {
     const selection = desk.selection;
-    return selection === null ? undefined : selection.Kind === 'Resource' ? den.resource(selection.Name)?.OwnerGroup : selection.Kind === 'Group' ? selection.Name : undefined;
+    return selection === null
+      ? undefined
+      : selection.Kind === 'Resource'
+        ? den.resource(selection.Name)?.OwnerGroup
+        : selection.Kind === 'Group'
+          ? selection.Name
+          : undefined;
   });
 
   /** Wherever it was chosen, it is to be seen: when it is not among the others, above them. */
@@ -57,7 +73,9 @@
   /** A lesson asks before it shows. */
   const isClosed = $derived(sim.isOn && sim.stops.length > 0);
   const flags = $derived(flagsOf(course, width, scale()));
-  const zero = $derived(sim.isOn ? (sim.deed === null ? null : (sim.course?.began ?? 0) + sim.deed.at) : (last?.from ?? null));
+  const zero = $derived(
+    sim.isOn ? (sim.deed === null ? null : (sim.course?.began ?? 0) + sim.deed.at) : (last?.from ?? null),
+  );
 
   /** The axis is a slider: a click looks at that moment. */
   function look(event: MouseEvent & { currentTarget: HTMLElement }): void {
@@ -76,16 +94,28 @@
     event.preventDefault();
     if (sim.isOn) return void sim.step(step as 1 | -1);
     const times = course.marks.map((mark) => mark.at + 1);
-    goTo((step < 0 ? times.findLast((time) => time < den.shownAt - 1) : times.find((time) => time > den.shownAt + 1)) ?? (step < 0 ? den.shownAt : Infinity));
+    goTo(
+      (step < 0 ? times.findLast((time) => time < den.shownAt - 1) : times.find((time) => time > den.shownAt + 1)) ??
+        (step < 0 ? den.shownAt : Infinity),
+    );
   }
 </script>
 
 {#if den.lanes !== null}
   {#if isMany || isCrowd}<Many {filter} choose={(next) => (filter = next)} />{/if}
-  <section class="board" style:--nodes={isMany ? 1 : den.nodes.length} style:--place="calc({isMany ? 3 : Math.max(den.nodes.length, 3)} * var(--col))" aria-label="Board" data-testid="board" bind:clientWidth={boardWidth}>
+  <section
+    class="board"
+    style:--nodes={isMany ? 1 : den.nodes.length}
+    style:--place="calc({isMany ? 3 : Math.max(den.nodes.length, 3)} * var(--col))"
+    aria-label="Board"
+    data-testid="board"
+    bind:clientWidth={boardWidth}
+  >
     <div class="r head-row">
       <div class="name"><span>{isMany ? 'Quorum' : 'Nodes'}</span></div>
-      <div class="facts"><span class="wide">{course.axis.pieces.some((piece) => piece.isFold) ? 'quiet times cut short' : ''}</span></div>
+      <div class="facts">
+        <span class="wide">{course.axis.pieces.some((piece) => piece.isFold) ? 'quiet times cut short' : ''}</span>
+      </div>
       <div class="lane axis" bind:clientWidth={axisWidth}>
         <div
           class="slider"
@@ -103,7 +133,10 @@
         <Axis on={course} {flags} {zero} {width} />
       </div>
     </div>
-    {#each den.nodes.filter((node) => !isMany || desk.isSelected('Node', node.Name)) as node (node.Name)}<NodeRow {node} {width} />{/each}
+    {#each den.nodes.filter((node) => !isMany || desk.isSelected('Node', node.Name)) as node (node.Name)}<NodeRow
+        {node}
+        {width}
+      />{/each}
     <QuorumRows {width} />
     {#if isMany}
       <div class="r mid"><div class="name"><span>{told === null ? 'Groups' : 'Groups by fate'}</span></div></div>
@@ -111,7 +144,12 @@
       <div class="r mid">
         <div class="name"><span>Groups</span></div>
         <div class="cols">
-          {#each den.nodes as node (node.Name)}<b class:down={course.node(node.Name)?.look === 'down' && !den.quorumLost} style={course.colour(node.Name)}>{node.Name}</b>{/each}
+          {#each den.nodes as node (node.Name)}<b
+              class:down={course.node(node.Name)?.look === 'down' && !den.quorumLost}
+              style={course.colour(node.Name)}
+            >
+              {node.Name}
+            </b>{/each}
         </div>
         <div></div>
       </div>
@@ -123,16 +161,34 @@
     {/if}
     {#if told === null && (empty.length > 0 || shown.length < full.length)}
       <p class="note">
-        {#if shown.length < full.length}<button type="button" class="link" onclick={() => (limit += 200)}>{full.length - shown.length} more</button>{/if}
-        {#if empty.length > 0 && !isMany}<button type="button" class="link" data-testid="show-empty" onclick={() => (isAllShown = !isAllShown)}>{isAllShown ? 'Hide' : 'Show'} {empty.length === 1 ? empty[0]?.Name : `${empty.length} groups`}, without resources</button>{/if}
+        {#if shown.length < full.length}<button type="button" class="link" onclick={() => (limit += 200)}>
+            {full.length - shown.length} more
+          </button>{/if}
+        {#if empty.length > 0 && !isMany}<button
+            type="button"
+            class="link"
+            data-testid="show-empty"
+            onclick={() => (isAllShown = !isAllShown)}
+          >
+            {isAllShown ? 'Hide' : 'Show'}
+            {empty.length === 1 ? empty[0]?.Name : `${empty.length} groups`}, without resources
+          </button>{/if}
       </p>
     {/if}
     <Marks {flags} now={course.axis.x(den.shownAt)} ahead={isClosed ? 'closed' : sim.isOn ? 'known' : 'unknown'} />
   </section>
   <Reasons time={(at) => (sim.isOn ? `+${((at - (sim.course?.began ?? 0)) / 1000).toFixed(2)} s` : clock(at))}>
     {#snippet more(asked, close)}
-      <button type="button" class="btn" data-testid="reasons-look" onclick={() => (close(), goTo(asked.from + 1))}><Icon name="back" size={13} />Show this moment</button>
-      {#if !isStory}<button type="button" class="btn" onclick={() => (close(), (desk.log = { from: asked.from - 5, to: asked.to + 5 }))}>All lines of the log</button>{/if}
+      <button type="button" class="btn" data-testid="reasons-look" onclick={() => (close(), goTo(asked.from + 1))}>
+        <Icon name="back" size={13} />Show this moment
+      </button>
+      {#if !isStory}<button
+          type="button"
+          class="btn"
+          onclick={() => (close(), (desk.log = { from: asked.from - 5, to: asked.to + 5 }))}
+        >
+          All lines of the log
+        </button>{/if}
     {/snippet}
   </Reasons>
 {:else}

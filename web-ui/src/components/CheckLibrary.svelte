@@ -16,11 +16,20 @@
   async function run(isTest: boolean): Promise<void> {
     stop = new AbortController();
     [progress, problem] = ['Starting…', null];
-    const lines = properties.split('\n').map((line) => line.trim()).filter((line) => line !== '');
+    const lines = properties
+      .split('\n')
+      .map((line) => line.trim())
+      .filter((line) => line !== '');
     try {
-      done(await check({ ResourceType: type, Test: isTest, Properties: lines }, stop.signal, (line) => (progress = line)));
+      done(
+        await check({ ResourceType: type, Test: isTest, Properties: lines }, stop.signal, (line) => (progress = line)),
+      );
     } catch (error) {
-      problem = stop.signal.aborted ? 'Stopped.' : error instanceof Refusal ? error.message : 'The lab no longer answers.';
+      problem = stop.signal.aborted
+        ? 'Stopped.'
+        : error instanceof Refusal
+          ? error.message
+          : 'The lab no longer answers.';
     }
     progress = null;
   }
@@ -40,7 +49,12 @@
   </div>
   <label>
     Private properties for the test, one a line
-    <textarea class="field" rows="2" placeholder={'Path=/tmp/test-{}'} bind:value={properties} data-testid="check-properties"></textarea>
+    <textarea
+      class="field"
+      rows="2"
+      placeholder={'Path=/tmp/test-{}'}
+      bind:value={properties}
+      data-testid="check-properties"></textarea>
   </label>
   {#if problem !== null}<p class="bad" role="alert" data-testid="check-problem">{problem}</p>{/if}
 {/if}

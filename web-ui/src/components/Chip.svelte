@@ -8,7 +8,8 @@
 </script>
 
 <span class="chip" data-tone={shade} data-state={state} title={detail}>
-  <span class="sign" class:moving={shade === 'busy'}><Icon name={SIGNS[shade]} size={11} /></span>{text ?? spaced(state)}
+  <span class="sign" class:moving={shade === 'busy'}><Icon name={SIGNS[shade]} size={11} /></span>{text ??
+    spaced(state)}
 </span>
 
 <style>

@@ -36,7 +36,9 @@
         <li data-tone={OUTCOMES[echo.outcome].tone}>
           <Icon name={OUTCOMES[echo.outcome].icon} size={12} /><code class="mono">{echo.command}</code>
           <span class="outcome">{OUTCOMES[echo.outcome].text}</span>
-          <button type="button" class="small" onclick={() => copy(echo.command)}>{copied === echo.command ? 'Copied' : 'Copy'}</button>
+          <button type="button" class="small" onclick={() => copy(echo.command)}>
+            {copied === echo.command ? 'Copied' : 'Copy'}
+          </button>
         </li>
       {/each}
     </ol>
@@ -55,8 +57,18 @@
     {/if}
     <span class="end">
       {#if last !== undefined}
-        <button type="button" class="small" data-testid="copy" onclick={() => copy(last.command)}><Icon name="copy" size={12} />{copied === last.command ? 'Copied' : 'Copy'}</button>
-        <button type="button" class="small" aria-expanded={isOpen} aria-label="Earlier commands" onclick={() => (isOpen = !isOpen)}>{desk.echoes.length}<Icon name="down" size={11} /></button>
+        <button type="button" class="small" data-testid="copy" onclick={() => copy(last.command)}>
+          <Icon name="copy" size={12} />{copied === last.command ? 'Copied' : 'Copy'}
+        </button>
+        <button
+          type="button"
+          class="small"
+          aria-expanded={isOpen}
+          aria-label="Earlier commands"
+          onclick={() => (isOpen = !isOpen)}
+        >
+          {desk.echoes.length}<Icon name="down" size={11} />
+        </button>
       {/if}
     </span>
   </div>

@@ -8,7 +8,11 @@
 
 <ul class="cmds">
   {#each actions as { action, icon, text, danger } (action.command)}
-    <li><ActionButton {action} {icon} {text} {danger} /><code class="mono" title={action.command}>{#each action.command.split(' ') as word, i (i)}<span>{word}</span>{' '}{/each}</code></li>
+    <li>
+      <ActionButton {action} {icon} {text} {danger} /><code class="mono" title={action.command}>
+        {#each action.command.split(' ') as word, i (i)}<span>{word}</span>{' '}{/each}
+      </code>
+    </li>
   {/each}
 </ul>
 

@@ -17,10 +17,20 @@
     {#each sim.branches as branch (branch.id)}
       {@const its = parting(branch.deeds, sim.deeds)}
       {@const isShown = other?.id === branch.id}
-      <button type="button" class="btn" class:isShown aria-pressed={isShown} data-testid="course" title={isShown ? 'Drawn below the present course. Click to hide it.' : 'Draw it below the present course'} onclick={() => sim.compare(isShown ? null : branch)}>
+      <button
+        type="button"
+        class="btn"
+        class:isShown
+        aria-pressed={isShown}
+        data-testid="course"
+        title={isShown ? 'Drawn below the present course. Click to hide it.' : 'Draw it below the present course'}
+        onclick={() => sim.compare(isShown ? null : branch)}
+      >
         <i class="dashed"></i><b>{told(its)}</b> <span>{brief(branch.course, its.at)}</span>
       </button>
-      {#if isShown}<button type="button" class="btn bare" data-testid="course-take" onclick={() => sim.take(branch)}><Icon name="retry" size={13} />Go on with this one</button>{/if}
+      {#if isShown}<button type="button" class="btn bare" data-testid="course-take" onclick={() => sim.take(branch)}>
+          <Icon name="retry" size={13} />Go on with this one
+        </button>{/if}
     {/each}
   </section>
 {/if}

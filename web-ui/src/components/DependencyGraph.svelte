@@ -19,7 +19,12 @@
       {#each graph.edges as edge (`${edge.from}>${edge.to}`)}
         {@const end = edge.points.at(-1)}
         <path class="line" class:carries={states.get(edge.to) === 'Online'} d={path(edge.points)} />
-        {#if end !== undefined}<circle cx={end.x} cy={end.y} r="3" class:carries={states.get(edge.to) === 'Online'} />{/if}
+        {#if end !== undefined}<circle
+            cx={end.x}
+            cy={end.y}
+            r="3"
+            class:carries={states.get(edge.to) === 'Online'}
+          />{/if}
       {/each}
     </svg>
     {#each graph.boxes as box (box.name)}

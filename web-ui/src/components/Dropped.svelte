@@ -15,16 +15,27 @@
       <p>{dropped.names}. It was read in this page and sent nowhere.</p>
     </div>
     <span>
-      {#if told?.State != null}<button type="button" class="btn what" data-testid="dropped-simulate" onclick={() => dropped.simulate()}>Simulate this cluster</button>{/if}
+      {#if told?.State != null}<button
+          type="button"
+          class="btn what"
+          data-testid="dropped-simulate"
+          onclick={() => dropped.simulate()}
+        >
+          Simulate this cluster
+        </button>{/if}
       <button type="button" class="btn" data-testid="dropped-close" onclick={() => dropped.close()}>Close</button>
     </span>
   </header>
-  {#if dropped.problem !== null}<p class="problem" role="alert" data-testid="dropped-problem">{dropped.problem}</p>{:else if told === null}<p role="status">Reading…</p>{/if}
+  {#if dropped.problem !== null}<p class="problem" role="alert" data-testid="dropped-problem">
+      {dropped.problem}
+    </p>{:else if told === null}<p role="status">Reading…</p>{/if}
   {#if told?.Past != null}<Log past={told.Past} />{/if}
   {#if told !== null && told.Findings.length > 0}
     <details>
       <summary>{told.Findings.length} things were guessed or left out</summary>
-      <ul>{#each told.Findings as one, i (i)}<li><b>{one.mark}</b> {one.what}: <span>{one.why}</span></li>{/each}</ul>
+      <ul>
+        {#each told.Findings as one, i (i)}<li><b>{one.mark}</b> {one.what}: <span>{one.why}</span></li>{/each}
+      </ul>
     </details>
   {/if}
   <Reasons time={clock} />

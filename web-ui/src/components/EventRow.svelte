@@ -6,7 +6,12 @@
   import { clock, levelTone, spaced, STEP_WORDS, stepTone } from '../lib/words';
   import Icon from './Icon.svelte';
 
-  let { entry, isOpen, isLit = false, toggle }: { entry: Entry; isOpen: boolean; isLit?: boolean; toggle: () => void } = $props();
+  let {
+    entry,
+    isOpen,
+    isLit = false,
+    toggle,
+  }: { entry: Entry; isOpen: boolean; isLit?: boolean; toggle: () => void } = $props();
 
   const LEVEL_ICONS = { Debug: 'minus', Information: 'info', Warning: 'alert', Error: 'cross', Critical: 'bolt' };
   const subject = $derived(entry.Subject);
@@ -17,20 +22,43 @@
   }
 </script>
 
-<li id="event-{entry.key}" class:lit={isLit} data-testid="event" data-event={entry.EventId} data-level={entry.Level} data-subject={subject?.Name}>
+<li
+  id="event-{entry.key}"
+  class:lit={isLit}
+  data-testid="event"
+  data-event={entry.EventId}
+  data-level={entry.Level}
+  data-subject={subject?.Name}
+>
   <div class="row">
     <time class="mono" datetime={entry.Time}>{clock(entry.at)}</time>
-    <span class="level" data-tone={levelTone(entry.Level)} title={entry.Level}><Icon name={LEVEL_ICONS[entry.Level]} size={12} /><span class="unseen">{entry.Level}</span></span>
+    <span class="level" data-tone={levelTone(entry.Level)} title={entry.Level}>
+      <Icon name={LEVEL_ICONS[entry.Level]} size={12} /><span class="unseen">{entry.Level}</span>
+    </span>
     <span class="mono component">{entry.Component}</span>
     <span class="text" class:grave={entry.Level === 'Error' || entry.Level === 'Critical'}>
-      {#if entry.EventId !== null}<span class="id" title="Event id of the FailoverClustering source">{entry.EventId}</span>{/if}
-      {#if entry.Step !== null}<span class="id step" data-tone={stepTone(entry.Step)} title={STEP_WORDS[entry.Step]}>{spaced(entry.Step)}</span>{/if}
+      {#if entry.EventId !== null}<span class="id" title="Event id of the FailoverClustering source">
+          {entry.EventId}
+        </span>{/if}
+      {#if entry.Step !== null}<span class="id step" data-tone={stepTone(entry.Step)} title={STEP_WORDS[entry.Step]}>
+          {spaced(entry.Step)}
+        </span>{/if}
       {entry.Text}
     </span>
     {#if entry.Why.length > 0}
-      <button type="button" class="small why" aria-expanded={isOpen} data-testid="why" onclick={toggle}>Why<Icon name={isOpen ? 'down' : 'right'} size={11} /></button>
+      <button type="button" class="small why" aria-expanded={isOpen} data-testid="why" onclick={toggle}>
+        Why<Icon name={isOpen ? 'down' : 'right'} size={11} />
+      </button>
     {:else if isLit || subject !== null}
-      <button type="button" class="plain more" aria-expanded={isOpen} aria-label="More about this event" onclick={toggle}><Icon name={isOpen ? 'down' : 'right'} size={12} /></button>
+      <button
+        type="button"
+        class="plain more"
+        aria-expanded={isOpen}
+        aria-label="More about this event"
+        onclick={toggle}
+      >
+        <Icon name={isOpen ? 'down' : 'right'} size={12} />
+      </button>
     {/if}
   </div>
   {#if isOpen}
@@ -45,7 +73,9 @@
           <button type="button" class="small" onclick={select}>{subject.Kind} {subject.Name}</button>
         {/if}
         {#if canLook}
-          <button type="button" class="small" onclick={() => (den.lookingAt = entry.at + 1)}><Icon name="back" size={12} />Cluster at this moment</button>
+          <button type="button" class="small" onclick={() => (den.lookingAt = entry.at + 1)}>
+            <Icon name="back" size={12} />Cluster at this moment
+          </button>
         {/if}
         {#if entry.Node !== null}<span>from {entry.Node}</span>{/if}
         {#if entry.Id !== null}<span class="mono">{entry.Id}</span>{/if}

@@ -37,9 +37,18 @@
 
 <svelte:window bind:scrollY bind:innerHeight />
 
-<div class="r" class:tall={hasCurve} class:slim={isOpen} role="row" data-testid="fate-{fate.key}" data-count={fate.members.length}>
+<div
+  class="r"
+  class:tall={hasCurve}
+  class:slim={isOpen}
+  role="row"
+  data-testid="fate-{fate.key}"
+  data-count={fate.members.length}
+>
   <div class="name" role="rowheader">
-    <button type="button" class="plain" aria-expanded={isOpen} onclick={() => (chosen = !isOpen)}><Icon name={isOpen ? 'down' : 'right'} size={12} /><span>{fate.title}</span></button>
+    <button type="button" class="plain" aria-expanded={isOpen} onclick={() => (chosen = !isOpen)}>
+      <Icon name={isOpen ? 'down' : 'right'} size={12} /><span>{fate.title}</span>
+    </button>
   </div>
   <div class="facts two" role="cell">
     <span class="st" class:bad={fate.isBad}><Icon name={fate.isBad ? 'cross' : 'check'} size={13} />{fate.state}</span>
@@ -48,16 +57,43 @@
   {#if hasCurve}
     <Recovery members={fate.members} />
   {:else if !isOpen}
-    <div class="lane"><span class="bar-l thin" style:left="0" style:width="{100 * course.axis.x(course.end)}%"></span></div>
+    <div class="lane">
+      <span class="bar-l thin" style:left="0" style:width="{100 * course.axis.x(course.end)}%"></span>
+    </div>
   {/if}
 </div>
 {#if isOpen}
-  <div bind:this={list} class="members" style:height="{fate.members.length * row}px" style:padding-top="{first * row}px">
+  <div
+    bind:this={list}
+    class="members"
+    style:height="{fate.members.length * row}px"
+    style:padding-top="{first * row}px"
+  >
     {#each shown as one (one.name)}
       <div class="r fine" role="row" data-testid="member">
-        <div class="name" role="rowheader"><button type="button" class="plain" title="Open {one.name}" onclick={() => desk.toggle({ Kind: 'Group', Name: one.name })}><span>{one.name}</span></button></div>
-        <div class="facts two" role="cell"><span class="st" class:bad={one.isOpen}><Icon name={one.isOpen ? 'cross' : 'check'} size={12} />{owner(one.name)}</span><span>{one.gone === null ? '' : span(one.back - one.gone)}</span></div>
-        <Lane on={course} spans={one.lane.spans} title={one.name} missing="away" {width} about={[one.name, ...(den.group(one.name)?.Resources ?? [])]} />
+        <div class="name" role="rowheader">
+          <button
+            type="button"
+            class="plain"
+            title="Open {one.name}"
+            onclick={() => desk.toggle({ Kind: 'Group', Name: one.name })}
+          >
+            <span>{one.name}</span>
+          </button>
+        </div>
+        <div class="facts two" role="cell">
+          <span class="st" class:bad={one.isOpen}>
+            <Icon name={one.isOpen ? 'cross' : 'check'} size={12} />{owner(one.name)}
+          </span><span>{one.gone === null ? '' : span(one.back - one.gone)}</span>
+        </div>
+        <Lane
+          on={course}
+          spans={one.lane.spans}
+          title={one.name}
+          missing="away"
+          {width}
+          about={[one.name, ...(den.group(one.name)?.Resources ?? [])]}
+        />
       </div>
     {/each}
   </div>

@@ -14,13 +14,18 @@
 
   const present = $derived(sim.forecast);
   /** One copy, one moment: what was asked of an older one says nothing here. */
-  const told = $derived(questions(sim.runners).flatMap((acts) => sim.forecasts.filter((one) => one.asked === present?.asked && one.acts.join() === acts.join())));
+  const told = $derived(
+    questions(sim.runners).flatMap((acts) =>
+      sim.forecasts.filter((one) => one.asked === present?.asked && one.acts.join() === acts.join()),
+    ),
+  );
   const outages = (one: Forecast) => one.outcomes.map(outageOf).filter((ms) => ms > 0 && ms < Infinity);
   const most = $derived(Math.max(500, ...told.flatMap(outages)) * 1.08);
   const step = $derived(1000 * (STEPS.find((one) => most / (1000 * one) <= TICKS) ?? 300));
   const ticks = $derived(Array.from({ length: Math.floor(most / step) + 1 }, (_, i) => i * step));
   const x = (ms: number) => `${(100 * ms) / most}%`;
-  const isLost = (one: Forecast) => one.outcomes.filter((run) => run.withoutQuorum === Infinity).length > one.outcomes.length / 2;
+  const isLost = (one: Forecast) =>
+    one.outcomes.filter((run) => run.withoutQuorum === Infinity).length > one.outcomes.length / 2;
   function moving(one: Forecast): string {
     const count = one.outcomes[0]?.fates.filter((fate) => fate.from !== fate.to).length ?? 0;
     return count === 0 ? 'nothing moves' : count === 1 ? '1 group moves' : `${count} groups move`;
@@ -32,21 +37,41 @@
     <header>
       <h2>Faults compared</h2>
       <span class="soft">the longest outage in each of {RUNS} runs</span>
-      <span class="axis" aria-hidden="true">{#each ticks as tick (tick)}<i style:left={x(tick)}>{tick === 0 ? '0' : `${tick / 1000} s`}</i>{/each}</span>
+      <span class="axis" aria-hidden="true">
+        {#each ticks as tick (tick)}<i style:left={x(tick)}>{tick === 0 ? '0' : `${tick / 1000} s`}</i>{/each}
+      </span>
     </header>
     <ul>
       {#each told as one (one.acts.join())}
         {@const lost = isLost(one)}
         {@const away = outages(one)}
         <li class:here={one.acts.join() === present.acts.join()} data-testid="fault">
-          <button type="button" class="plain" disabled={sim.isBusy} title="Show it" onclick={() => sim.whatIf(one.acts)}>{asked(one.acts)}</button>
-          <span class="st" class:bad={lost}><Icon name={lost ? 'cross' : 'check'} size={13} />{lost ? 'Quorum lost' : 'Quorum kept'}</span>
+          <button
+            type="button"
+            class="plain"
+            disabled={sim.isBusy}
+            title="Show it"
+            onclick={() => sim.whatIf(one.acts)}
+          >
+            {asked(one.acts)}
+          </button>
+          <span class="st" class:bad={lost}>
+            <Icon name={lost ? 'cross' : 'check'} size={13} />{lost ? 'Quorum lost' : 'Quorum kept'}
+          </span>
           <span class="soft">{lost ? 'everything stops' : moving(one)}</span>
           <span class="runs">
-            {#if lost}<small>until enough nodes are back</small>{:else if away.length === 0}<small>no outage</small>{:else}
+            {#if lost}<small>until enough nodes are back</small>{:else if away.length === 0}<small>
+                no outage
+              </small>{:else}
               {#each away as ms, i (i)}<i style:left={x(ms)}></i>{/each}
               {@const isLeft = Math.min(...away) > ROOM * most}
-              <small style:left={x(isLeft ? Math.min(...away) : Math.max(...away))} class:left={isLeft} class:right={!isLeft}>{range(away)}</small>
+              <small
+                style:left={x(isLeft ? Math.min(...away) : Math.max(...away))}
+                class:left={isLeft}
+                class:right={!isLeft}
+              >
+                {range(away)}
+              </small>
             {/if}
           </span>
         </li>

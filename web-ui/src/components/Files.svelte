@@ -31,7 +31,10 @@
       const answer = (await send({ method: 'POST', path, text })) as { Import: Report };
       [report, problem, isDone] = [answer.Import, null, !isTrial];
     } catch (error) {
-      [report, problem] = [null, error instanceof Refusal ? `${error.message} (${error.code ?? error.symbol})` : String(error)];
+      [report, problem] = [
+        null,
+        error instanceof Refusal ? `${error.message} (${error.code ?? error.symbol})` : String(error),
+      ];
     }
   }
 </script>
@@ -39,22 +42,61 @@
 <div class="files">
   <section>
     <h2>Export</h2>
-    <p>Everything that is configured, as <code class="mono">.reg</code> text: a backup, or the beginning of another cluster.</p>
-    <p><a class="btn" data-testid="export" href="{API}/registry?format=reg" download="{den.cluster?.Name ?? 'cluster'}.reg">Save {den.cluster?.Name ?? 'cluster'}.reg</a></p>
+    <p>
+      Everything that is configured, as <code class="mono">.reg</code> text: a backup, or the beginning of another cluster.
+    </p>
+    <p>
+      <a
+        class="btn"
+        data-testid="export"
+        href="{API}/registry?format=reg"
+        download="{den.cluster?.Name ?? 'cluster'}.reg"
+      >
+        Save {den.cluster?.Name ?? 'cluster'}.reg
+      </a>
+    </p>
     {#if simulator.isThere}
       <h2>A real cluster</h2>
       <p>See what happened there, and try what would happen: <RealFiles />. This cluster is not touched.</p>
     {/if}
   </section>
-  <section role="group" ondragover={(event) => event.preventDefault()} ondrop={(event) => (event.preventDefault(), void choose(event.dataTransfer?.files))}>
+  <section
+    role="group"
+    ondragover={(event) => event.preventDefault()}
+    ondrop={(event) => (event.preventDefault(), void choose(event.dataTransfer?.files))}
+  >
     <h2>Import</h2>
-    <p>Drop a <code class="mono">.reg</code> file here, or <label class="link">choose one<input type="file" accept=".reg,.txt" class="unseen" data-testid="import" onchange={(event) => (void choose(event.currentTarget.files), (event.currentTarget.value = ''))} /></label>. Nothing is changed before you say so.</p>
-    <label><input type="checkbox" bind:checked={isExact} onchange={() => ask(true)} /> Restore exactly: what the file does not have is deleted</label>
+    <p>
+      Drop a <code class="mono">.reg</code> file here, or
+      <label class="link">
+        choose one<input
+          type="file"
+          accept=".reg,.txt"
+          class="unseen"
+          data-testid="import"
+          onchange={(event) => (void choose(event.currentTarget.files), (event.currentTarget.value = ''))}
+        />
+      </label>. Nothing is changed before you say so.
+    </p>
+    <label>
+      <input type="checkbox" bind:checked={isExact} onchange={() => ask(true)} /> Restore exactly: what the file does not
+      have is deleted
+    </label>
     {#if problem !== null}<p class="problem" role="alert">{problem}</p>{/if}
     {#if report !== null}
-      <p data-testid="import-report"><b>{file}</b> {isDone ? 'has' : 'would have'} created {report.Created}, changed {report.Changed} and left out {report.LeftOut}.</p>
-      {#if !isDone}<button type="button" class="btn main" data-testid="import-now" onclick={() => ask(false)}>Import</button>{/if}
-      <ul>{#each report.Rows.slice(0, 100) as row, i (i)}<li><b>{row.Outcome}</b> {row.Object} <span class="soft">{row.Detail}</span></li>{/each}</ul>
+      <p data-testid="import-report">
+        <b>{file}</b>
+        {isDone ? 'has' : 'would have'} created {report.Created}, changed {report.Changed} and left out {report.LeftOut}.
+      </p>
+      {#if !isDone}<button type="button" class="btn main" data-testid="import-now" onclick={() => ask(false)}>
+          Import
+        </button>{/if}
+      <ul>
+        {#each report.Rows.slice(0, 100) as row, i (i)}<li>
+            <b>{row.Outcome}</b>
+            {row.Object} <span class="soft">{row.Detail}</span>
+          </li>{/each}
+      </ul>
     {/if}
   </section>
 </div>

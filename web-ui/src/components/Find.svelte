@@ -30,22 +30,47 @@
   const id = $props.id();
 
   function all(): Found[] {
-    const open = (kind: 'Node' | 'Group' | 'Resource', name: string): Found => ({ text: name, note: kind.toLowerCase(), run: () => ((desk.page = 'board'), desk.select({ Kind: kind, Name: name })) });
-    const act = (action: does.Action, name: string, verb = action.label): Found => ({ text: `${verb} ${name}`, note: action.command, run: () => void desk.perform(action) });
+    const open = (kind: 'Node' | 'Group' | 'Resource', name: string): Found => ({
+      text: name,
+      note: kind.toLowerCase(),
+      run: () => ((desk.page = 'board'), desk.select({ Kind: kind, Name: name })),
+    });
+    const act = (action: does.Action, name: string, verb = action.label): Found => ({
+      text: `${verb} ${name}`,
+      note: action.command,
+      run: () => void desk.perform(action),
+    });
     return [
       ...den.groups.map((one) => open('Group', one.Name)),
       ...den.nodes.map((one) => open('Node', one.Name)),
       ...den.resources.map((one) => open('Resource', one.Name)),
       ...PAGES.map(([page, title]) => ({ text: title, note: 'page', run: () => void (desk.page = page) })),
-      { text: 'Playground: lessons, stories and real clusters', note: 'page', run: () => void (playground.isOpen = true) },
+      {
+        text: 'Playground: lessons, stories and real clusters',
+        note: 'page',
+        run: () => void (playground.isOpen = true),
+      },
       ...den.nodes.flatMap(({ Name: name }) => [
-        ...(den.lab === null ? [] : [act(does.killNode(name), name), act(does.startNode(name), name), act(does.freezeNode(name), name), act(does.thawNode(name), name)]),
+        ...(den.lab === null
+          ? []
+          : [
+              act(does.killNode(name), name),
+              act(does.startNode(name), name),
+              act(does.freezeNode(name), name),
+              act(does.thawNode(name), name),
+            ]),
         act(does.pauseNode(name, true), name, 'Drain'),
         act(does.resumeNode(name), name),
       ]),
-      ...(den.lab === null || den.nodes.length > 8 ? [] : den.nodes.flatMap(({ Name: a }, i) => den.nodes.slice(i + 1).map(({ Name: b }) => act(does.killNodes([a, b]), `${a} and ${b}`)))),
+      ...(den.lab === null || den.nodes.length > 8
+        ? []
+        : den.nodes.flatMap(({ Name: a }, i) =>
+            den.nodes.slice(i + 1).map(({ Name: b }) => act(does.killNodes([a, b]), `${a} and ${b}`)),
+          )),
       ...den.groups.flatMap(({ Name: name, OwnerNode: owner }) => [
-        ...den.nodes.filter((node) => node.Name !== owner).map((node) => act(does.moveGroup(name, node.Name), `${name} to ${node.Name}`, 'Move')),
+        ...den.nodes
+          .filter((node) => node.Name !== owner)
+          .map((node) => act(does.moveGroup(name, node.Name), `${name} to ${node.Name}`, 'Move')),
         act(does.onlineGroup(name), name, 'Bring online:'),
         act(does.offlineGroup(name), name, 'Take offline:'),
       ]),
@@ -62,8 +87,24 @@
     const fits = all().filter((one) => words.every((word) => one.text.toLowerCase().includes(word)));
     const first = words[0] ?? '';
     const ordered = order(text);
-    const typed: Found[] = ordered !== null ? [{ text: ordered.label, note: 'as typed', run: () => void give(ordered, made(text)) }] : begun(text).map((line) => ({ text: line, note: 'to be filled in', goesOn: `${line.split(' ').slice(0, 2).join(' ')} `, run: () => undefined }));
-    return [...(ordered === null ? [] : typed), ...fits.sort((a, b) => Number(b.text.toLowerCase().startsWith(first)) - Number(a.text.toLowerCase().startsWith(first)) || a.text.length - b.text.length), ...(ordered === null ? typed : [])].slice(0, SHOWN);
+    const typed: Found[] =
+      ordered !== null
+        ? [{ text: ordered.label, note: 'as typed', run: () => void give(ordered, made(text)) }]
+        : begun(text).map((line) => ({
+            text: line,
+            note: 'to be filled in',
+            goesOn: `${line.split(' ').slice(0, 2).join(' ')} `,
+            run: () => undefined,
+          }));
+    return [
+      ...(ordered === null ? [] : typed),
+      ...fits.sort(
+        (a, b) =>
+          Number(b.text.toLowerCase().startsWith(first)) - Number(a.text.toLowerCase().startsWith(first)) ||
+          a.text.length - b.text.length,
+      ),
+      ...(ordered === null ? typed : []),
+    ].slice(0, SHOWN);
   });
 
   function take(one: Found | undefined): void {
@@ -117,11 +158,19 @@
   {#if isOpen && text.trim() !== ''}
     <ul {id} role="listbox" aria-label="Found">
       {#each found as one, i (one.text + one.note)}
-        <li id="{id}-{i}" role="option" aria-selected={i === chosen} onpointerdown={(event) => (event.preventDefault(), take(one))} onpointerenter={() => (chosen = i)}>
+        <li
+          id="{id}-{i}"
+          role="option"
+          aria-selected={i === chosen}
+          onpointerdown={(event) => (event.preventDefault(), take(one))}
+          onpointerenter={() => (chosen = i)}
+        >
           <b>{one.text}</b><span class:mono={one.note.startsWith('cluster ')}>{one.note}</span>
         </li>
       {:else}
-        <li class="none">Nothing of that name. Try “move”, “kill”, “registry”, or a line such as “group create Web”.</li>
+        <li class="none">
+          Nothing of that name. Try “move”, “kill”, “registry”, or a line such as “group create Web”.
+        </li>
       {/each}
     </ul>
   {/if}

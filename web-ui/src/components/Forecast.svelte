@@ -10,14 +10,26 @@
 
   /** The forecast that came true, and when. In a simulation: the runs beside the one that is shown. */
   const shown = $derived.by(() => {
-    if (sim.isOn) return sim.forecast === null || sim.deed === null ? null : { at: (sim.course?.began ?? 0) + sim.deed.at, outcomes: sim.forecast.outcomes };
+    if (sim.isOn)
+      return sim.forecast === null || sim.deed === null
+        ? null
+        : { at: (sim.course?.began ?? 0) + sim.deed.at, outcomes: sim.forecast.outcomes };
     for (const one of sim.forecasts) {
-      const cause = course.causes.findLast((cause) => cause.at > one.asked && cause.kind === 'died' && one.acts.length === 1 && meaning(one.acts[0] ?? '') === `${cause.name} dies`);
-      if (cause !== undefined && cause.at >= (course.incidents[0]?.from ?? 0)) return { at: cause.at, outcomes: one.outcomes };
+      const cause = course.causes.findLast(
+        (cause) =>
+          cause.at > one.asked &&
+          cause.kind === 'died' &&
+          one.acts.length === 1 &&
+          meaning(one.acts[0] ?? '') === `${cause.name} dies`,
+      );
+      if (cause !== undefined && cause.at >= (course.incidents[0]?.from ?? 0))
+        return { at: cause.at, outcomes: one.outcomes };
     }
     return null;
   });
-  const fates = $derived((shown?.outcomes ?? []).flatMap((one) => one.fates.filter((fate) => fate.group === group && fate.back !== null)));
+  const fates = $derived(
+    (shown?.outcomes ?? []).flatMap((one) => one.fates.filter((fate) => fate.group === group && fate.back !== null)),
+  );
   const back = $derived(fates.map((fate) => fate.back ?? 0));
   const x = (time: number) => 100 * course.axis.x(time);
   const left = $derived(x((shown?.at ?? 0) + Math.min(...fates.map((fate) => fate.gone))));
@@ -27,7 +39,9 @@
 
 {#if shown !== null && back.length > 1 && Math.max(...back) > 0 && den.lanes !== null}
   <div class="fore" title="Forecast: back after {text}, in {back.length} runs" data-testid="forecast-{group}">
-    <span class="gap" style:left="{left}%" style:width="{first - left}%">{#if ((first - left) * width) / 100 > text.length * 7}<span>{text}</span>{/if}</span>
+    <span class="gap" style:left="{left}%" style:width="{first - left}%">
+      {#if ((first - left) * width) / 100 > text.length * 7}<span>{text}</span>{/if}
+    </span>
     {#each back as ms, i (i)}<i class="run" style:left="{x(shown.at + ms)}%"></i>{/each}
   </div>
 {/if}

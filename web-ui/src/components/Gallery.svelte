@@ -13,7 +13,8 @@
   const others = $derived(all.filter((one) => !one.isLesson && one.title.toLowerCase().includes(text.toLowerCase())));
 
   /** Something to begin with. */
-  const OWN = 'nodes 3\ngroup Web on n1\nresource Address in Web\nresource Site in Web depends [Address]\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n\nkill n1\nuntil settled\n';
+  const OWN =
+    'nodes 3\ngroup Web on n1\nresource Address in Web\nresource Site in Web depends [Address]\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n\nkill n1\nuntil settled\n';
   async function own(): Promise<void> {
     await sim.open(OWN, 'A cluster of your own');
     playground.isOpen = false;
@@ -26,23 +27,45 @@
       <h1>What happens to a failover cluster when…</h1>
       <p>Each story runs in this page, in virtual time, with the engine of the real nodes. Nothing is sent anywhere.</p>
     </div>
-    {#if !playground.isAlone}<button type="button" class="btn" onclick={() => (playground.isOpen = false)}>Close</button>{/if}
+    {#if !playground.isAlone}<button type="button" class="btn" onclick={() => (playground.isOpen = false)}>
+        Close
+      </button>{/if}
   </header>
   {#if !simulator.isThere}
-    <p class="problem">The simulator is not part of this build. Run <code class="mono">cargo xtask web</code>, then build again.</p>
+    <p class="problem">
+      The simulator is not part of this build. Run <code class="mono">cargo xtask web</code>, then build again.
+    </p>
   {:else}
     <h2>Quorum, in eight lessons</h2>
     <ol class="lessons">
       {#each all.filter((one) => one.isLesson) as one, i (one.file)}
-        <li><button type="button" class="plain" data-testid="story-{one.file}" onclick={() => playground.open(one.file)}><b>{i + 1}. {one.title}</b><span>{story(one.text)[0] ?? ''}</span></button></li>
+        <li>
+          <button type="button" class="plain" data-testid="story-{one.file}" onclick={() => playground.open(one.file)}>
+            <b>{i + 1}. {one.title}</b><span>{story(one.text)[0] ?? ''}</span>
+          </button>
+        </li>
       {/each}
     </ol>
     <h2>A real cluster</h2>
     <p>Drop its files here, or <RealFiles />: what happened there is drawn, and what would happen can be tried.</p>
-    <h2>More stories <input class="field" type="search" placeholder="failback, drain…" aria-label="Find a story" bind:value={text} /></h2>
+    <h2>
+      More stories <input
+        class="field"
+        type="search"
+        placeholder="failback, drain…"
+        aria-label="Find a story"
+        bind:value={text}
+      />
+    </h2>
     <ul class="others">
-      <li><button type="button" class="btn what" data-testid="story-own" onclick={own}>A cluster of your own</button></li>
-      {#each others as one (one.file)}<li><button type="button" class="btn" title={story(one.text)[0] ?? ''} onclick={() => playground.open(one.file)}>{one.title}</button></li>{/each}
+      <li>
+        <button type="button" class="btn what" data-testid="story-own" onclick={own}>A cluster of your own</button>
+      </li>
+      {#each others as one (one.file)}<li>
+          <button type="button" class="btn" title={story(one.text)[0] ?? ''} onclick={() => playground.open(one.file)}>
+            {one.title}
+          </button>
+        </li>{/each}
     </ul>
   {/if}
 </section>

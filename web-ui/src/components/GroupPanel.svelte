@@ -30,14 +30,30 @@
       {#each resources as resource (resource.Name)}
         <li data-testid="resource-{resource.Name}" data-state={resource.State} data-failures={resource.Failures ?? 0}>
           <Icon name={SIGNS[tone(resource.State)]} size={13} />
-          <button type="button" class="plain" title="{spaced(resource.State)}. All about it." onclick={() => desk.select({ Kind: 'Resource', Name: resource.Name })}><b>{resource.Name}</b></button>
+          <button
+            type="button"
+            class="plain"
+            title="{spaced(resource.State)}. All about it."
+            onclick={() => desk.select({ Kind: 'Resource', Name: resource.Name })}
+          >
+            <b>{resource.Name}</b>
+          </button>
           {#if resource.Failures}<em title="Failures that policy counts">failed {resource.Failures}×</em>{/if}
           <span>{resource.ResourceType}</span>
-          <ActionButton action={failResource(resource.Name)} text="Let it fail" object={resource.Name} testid="res-fail-{resource.Name}" danger />
+          <ActionButton
+            action={failResource(resource.Name)}
+            text="Let it fail"
+            object={resource.Name}
+            testid="res-fail-{resource.Name}"
+            danger
+          />
         </li>
       {/each}
     </ul>
-    {#if hasLines}<p>Each needs what its line leads to.</p>{#await import('./DependencyGraph.svelte') then { default: DependencyGraph }}<DependencyGraph {resources} />{/await}{/if}
+    {#if hasLines}<p>Each needs what its line leads to.</p>
+      {#await import('./DependencyGraph.svelte') then { default: DependencyGraph }}<DependencyGraph
+          {resources}
+        />{/await}{/if}
   {:else}
     <p>There are none: it only marks a node.</p>
   {/if}
@@ -59,8 +75,19 @@
       ...(group.State === 'Offline' ? [] : [{ action: offlineGroup(name), icon: 'minus', text: 'Take offline' }]),
     ]}
   />
-  <button type="button" class="link" aria-expanded={isWhole} data-testid="properties" onclick={() => (isWhole = !isWhole)}>{isWhole ? 'Hide the properties' : 'All properties'}</button>
-  {#if isWhole}<ObjectProperties path="/groups/{part(name)}" set={(property, value) => setGroupProperty(name, property, value)} />{/if}
+  <button
+    type="button"
+    class="link"
+    aria-expanded={isWhole}
+    data-testid="properties"
+    onclick={() => (isWhole = !isWhole)}
+  >
+    {isWhole ? 'Hide the properties' : 'All properties'}
+  </button>
+  {#if isWhole}<ObjectProperties
+      path="/groups/{part(name)}"
+      set={(property, value) => setGroupProperty(name, property, value)}
+    />{/if}
 </div>
 
 <style>

@@ -32,15 +32,48 @@
   });
   const resource = $derived(desk.selection?.Kind === 'Resource' ? den.resource(desk.selection.Name) : undefined);
   const isOpen = $derived(desk.isSelected('Group', name) || resource?.OwnerGroup === name);
-  const targets = $derived([{ key: 'best', action: moveGroup(name) }, ...den.nodes.filter((node) => node.Name !== group.OwnerNode).map((node) => ({ key: node.Name, action: moveGroup(name, node.Name), note: node.State === 'Up' ? undefined : node.State }))]);
+  const targets = $derived([
+    { key: 'best', action: moveGroup(name) },
+    ...den.nodes
+      .filter((node) => node.Name !== group.OwnerNode)
+      .map((node) => ({
+        key: node.Name,
+        action: moveGroup(name, node.Name),
+        note: node.State === 'Up' ? undefined : node.State,
+      })),
+  ]);
   /** The resource that nothing else in the group needs: what people use. */
-  const top = $derived(den.resourcesOf(name).find((one) => !den.resourcesOf(name).some((other) => other.DependsOn.includes(one.Name))));
+  const top = $derived(
+    den.resourcesOf(name).find((one) => !den.resourcesOf(name).some((other) => other.DependsOn.includes(one.Name))),
+  );
 </script>
 
-<div class="r" aria-selected={isOpen} role="row" data-testid="group-{name}" data-state={group.State} data-owner={group.OwnerNode} data-core={group.Core}>
-  <div class="name" role="rowheader"><button type="button" class="plain" aria-expanded={isOpen} data-testid="expand-{name}" onclick={() => desk.toggle({ Kind: 'Group', Name: name })}><span>{name}</span></button></div>
+<div
+  class="r"
+  aria-selected={isOpen}
+  role="row"
+  data-testid="group-{name}"
+  data-state={group.State}
+  data-owner={group.OwnerNode}
+  data-core={group.Core}
+>
+  <div class="name" role="rowheader">
+    <button
+      type="button"
+      class="plain"
+      aria-expanded={isOpen}
+      data-testid="expand-{name}"
+      onclick={() => desk.toggle({ Kind: 'Group', Name: name })}
+    >
+      <span>{name}</span>
+    </button>
+  </div>
   {#if isMany}
-    <div class="facts" role="cell"><span class="st" class:bad={token.kind === 'away'}><Icon name={token.icon} size={13} />{owner}</span><span>{token.kind === '' ? '' : token.word}</span></div>
+    <div class="facts" role="cell">
+      <span class="st" class:bad={token.kind === 'away'}><Icon name={token.icon} size={13} />{owner}</span><span>
+        {token.kind === '' ? '' : token.word}
+      </span>
+    </div>
   {:else}
     <Place on={course} {name} nodes={den.nodes.map((node) => node.Name)} {lane} {owner} {token} at={den.shownAt} />
   {/if}
@@ -48,17 +81,33 @@
   <div class="acts" role="cell">
     {#if group.State === 'Online' || group.State === 'PartialOnline'}
       <ActionMenu label="Move" icon="arrow" object={name} testid="move-{name}" items={targets} />
-      <ActionButton action={offlineGroup(name)} text="Take offline" icon="minus" object={name} testid="offline-{name}" />
+      <ActionButton
+        action={offlineGroup(name)}
+        text="Take offline"
+        icon="minus"
+        object={name}
+        testid="offline-{name}"
+      />
     {:else}
       <ActionButton action={onlineGroup(name)} text="Bring online" icon="play" object={name} testid="online-{name}" />
       <ActionMenu label="Move" icon="arrow" object={name} testid="move-{name}" items={targets} />
     {/if}
-    {#if simulator.isThere && !sim.isOn && top !== undefined && isKnown}<button type="button" class="btn what" disabled={sim.isBusy} onclick={() => sim.whatIf([`fail ${named(top.Name)}`])}>What if it fails?</button>{/if}
+    {#if simulator.isThere && !sim.isOn && top !== undefined && isKnown}<button
+        type="button"
+        class="btn what"
+        disabled={sim.isBusy}
+        onclick={() => sim.whatIf([`fail ${named(top.Name)}`])}
+      >
+        What if it fails?
+      </button>{/if}
   </div>
 </div>
 {#if isOpen}
   <section class="detail" aria-label="Group {name}" data-testid="panel">
-    {#if resource !== undefined}<ResourcePanel {resource} />{:else}<GroupPanel {group} away={course.away(name) === null ? '' : span(course.away(name) ?? 0)} />{/if}
+    {#if resource !== undefined}<ResourcePanel {resource} />{:else}<GroupPanel
+        {group}
+        away={course.away(name) === null ? '' : span(course.away(name) ?? 0)}
+      />{/if}
   </section>
 {/if}
 

@@ -34,7 +34,14 @@
 </script>
 
 <section class="history" aria-label="Raw log" data-testid="log">
-  <HistoryFilter {filter} count={list.length} {fresh} isHeld={held !== null} change={(next) => (filter = next)} hold={() => (held = held === null ? den.entries : null)} />
+  <HistoryFilter
+    {filter}
+    count={list.length}
+    {fresh}
+    isHeld={held !== null}
+    change={(next) => (filter = next)}
+    hold={() => (held = held === null ? den.entries : null)}
+  />
   <p class="unseen" aria-live="polite">{spoken === undefined ? '' : `${spoken.Level}: ${spoken.Text}`}</p>
   <ol data-testid="events">
     {#each list.slice(0, limit) as entry (entry.key)}
@@ -42,11 +49,17 @@
     {:else}
       <li class="none">
         {den.entries.length === 0 ? 'Nothing has happened yet.' : 'No event passes the filter.'}
-        {#if filter !== EVERYTHING}<button type="button" class="small" onclick={() => (filter = EVERYTHING)}>Show all</button>{/if}
+        {#if filter !== EVERYTHING}<button type="button" class="small" onclick={() => (filter = EVERYTHING)}>
+            Show all
+          </button>{/if}
       </li>
     {/each}
     {#if list.length > limit}
-      <li class="none"><button type="button" class="small" onclick={() => (limit += PAGE)}>Show older than {clock(list[limit - 1]?.at ?? NaN)}</button></li>
+      <li class="none">
+        <button type="button" class="small" onclick={() => (limit += PAGE)}>
+          Show older than {clock(list[limit - 1]?.at ?? NaN)}
+        </button>
+      </li>
     {/if}
   </ol>
 </section>

@@ -32,10 +32,24 @@
 
 <div class="filter">
   <h2 class="label">Events</h2>
-  <select class="field" aria-label="Level" data-testid="filter-level" value={filter.level} onchange={(e) => change({ ...filter, level: e.currentTarget.value as Filter['level'] })}>
-    {#each LEVELS as level (level)}<option value={level}>{level === 'Critical' ? 'Critical' : `${level}+`}</option>{/each}
+  <select
+    class="field"
+    aria-label="Level"
+    data-testid="filter-level"
+    value={filter.level}
+    onchange={(e) => change({ ...filter, level: e.currentTarget.value as Filter['level'] })}
+  >
+    {#each LEVELS as level (level)}<option value={level}>
+        {level === 'Critical' ? 'Critical' : `${level}+`}
+      </option>{/each}
   </select>
-  <select class="field subject" aria-label="Object" data-testid="filter-subject" value={chosen} onchange={(e) => change({ ...filter, subject: subject(e.currentTarget.value) })}>
+  <select
+    class="field subject"
+    aria-label="Object"
+    data-testid="filter-subject"
+    value={chosen}
+    onchange={(e) => change({ ...filter, subject: subject(e.currentTarget.value) })}
+  >
     <option value="">All objects</option>
     {#each subjects as { kind, names } (kind)}
       <optgroup label="{kind}s">
@@ -59,7 +73,11 @@
   {/if}
   <span class="count">{count}</span>
   <button type="button" class="small" class:held={isHeld} aria-pressed={isHeld} data-testid="hold" onclick={hold}>
-    <Icon name={isHeld ? 'play' : 'pause'} size={12} />{isHeld ? (fresh > 0 ? `Go on (${fresh} new)` : 'Go on') : 'Hold still'}
+    <Icon name={isHeld ? 'play' : 'pause'} size={12} />{isHeld
+      ? fresh > 0
+        ? `Go on (${fresh} new)`
+        : 'Go on'
+      : 'Hold still'}
   </button>
 </div>
 

@@ -32,7 +32,8 @@
     first: 'M4.500 4v8M11.500 4L7.500 8l4 4',
     left: 'M10 4L6 8l4 4',
     share: 'M8 10V2.500M5.500 5L8 2.500 10.500 5M3.500 8.500v4.500h9V8.500',
-    anchor: 'M8 6v7.5M5.5 8h5M3 9.5c.4 2.4 2.4 4 5 4s4.600-1.600 5-4M8 2.800a1.600 1.600 0 100 3.200 1.600 1.600 0 000-3.200z',
+    anchor:
+      'M8 6v7.5M5.5 8h5M3 9.5c.4 2.4 2.4 4 5 4s4.600-1.600 5-4M8 2.800a1.600 1.600 0 100 3.200 1.600 1.600 0 000-3.200z',
   };
 </script>
 
@@ -40,7 +41,15 @@
   let { name, size = 14 }: { name: string; size?: number } = $props();
 </script>
 
-<svg viewBox="0 0 16 16" style:width="{size / 16}rem" style:height="{size / 16}rem" aria-hidden="true" focusable="false"><path d={PATHS[name] ?? ''} /></svg>
+<svg
+  viewBox="0 0 16 16"
+  style:width="{size / 16}rem"
+  style:height="{size / 16}rem"
+  aria-hidden="true"
+  focusable="false"
+>
+  <path d={PATHS[name] ?? ''} />
+</svg>
 
 <style>
   svg {

@@ -34,7 +34,9 @@
 </script>
 
 <section class="text" aria-label="Story" data-testid="lesson">
-  {#if place >= 0}<div class="steps-l" aria-hidden="true">{#each lessons as one, i (one.file)}<i class:done={i < place} class:here={i === place}></i>{/each}</div>{/if}
+  {#if place >= 0}<div class="steps-l" aria-hidden="true">
+      {#each lessons as one, i (one.file)}<i class:done={i < place} class:here={i === place}></i>{/each}
+    </div>{/if}
   <h1>{sim.title}</h1>
   {#each story(sim.text) as part, i (i)}<p>{part}</p>{/each}
   {#if present !== undefined}
@@ -42,24 +44,49 @@
       <h2>{present.isNext ? 'What comes next?' : 'What is true now?'}</h2>
       <p>“{present.claim}”</p>
       <span class="answers">
-        <button type="button" class="btn" data-testid="answer-yes" onclick={() => answer(present.line, true)}>True</button>
-        <button type="button" class="btn" data-testid="answer-no" onclick={() => answer(present.line, false)}>Not true</button>
+        <button type="button" class="btn" data-testid="answer-yes" onclick={() => answer(present.line, true)}>
+          True
+        </button>
+        <button type="button" class="btn" data-testid="answer-no" onclick={() => answer(present.line, false)}>
+          Not true
+        </button>
       </span>
     </section>
   {/if}
   <ol>
     {#each answered as one (one.line)}
       {@const isRight = given[one.line] === one.isTrue}
-      <li class:wrong={!isRight}><Icon name={isRight ? 'check' : 'cross'} /><span>{one.truth}{#if one.until > one.at + 50}{' '}<small>after {((one.until - one.at) / 1000).toFixed(1)} s</small>{/if}</span></li>
+      <li class:wrong={!isRight}>
+        <Icon name={isRight ? 'check' : 'cross'} /><span>
+          {one.truth}{#if one.until > one.at + 50}{' '}<small>
+              after {((one.until - one.at) / 1000).toFixed(1)} s
+            </small>{/if}
+        </span>
+      </li>
     {/each}
   </ol>
   {#if asked.length > 0 && answered.length === asked.length && sim.now >= sim.end}
-    <p data-testid="lesson-done"><b>{right} of {asked.length} right.</b> Now change something: click on the board, or in the text.</p>
+    <p data-testid="lesson-done">
+      <b>{right} of {asked.length} right.</b> Now change something: click on the board, or in the text.
+    </p>
   {/if}
   {#if place >= 0}
     <div class="turn">
-      {#if lessons[place - 1] !== undefined}<button type="button" class="btn bare" onclick={() => playground.open(lessons[place - 1]?.file ?? '')}><Icon name="left" />{lessons[place - 1]?.title}</button>{:else}<span></span>{/if}
-      {#if lessons[place + 1] !== undefined}<button type="button" class="btn bare" data-testid="next-lesson" onclick={() => playground.open(lessons[place + 1]?.file ?? '')}>{lessons[place + 1]?.title}<Icon name="right" /></button>{/if}
+      {#if lessons[place - 1] !== undefined}<button
+          type="button"
+          class="btn bare"
+          onclick={() => playground.open(lessons[place - 1]?.file ?? '')}
+        >
+          <Icon name="left" />{lessons[place - 1]?.title}
+        </button>{:else}<span></span>{/if}
+      {#if lessons[place + 1] !== undefined}<button
+          type="button"
+          class="btn bare"
+          data-testid="next-lesson"
+          onclick={() => playground.open(lessons[place + 1]?.file ?? '')}
+        >
+          {lessons[place + 1]?.title}<Icon name="right" />
+        </button>{/if}
     </div>
   {/if}
 </section>

@@ -7,11 +7,17 @@
   let { report }: { report: Inspection | Test } = $props();
   const said = $derived(verdict(report));
   /** What went wrong stands first. */
-  const cases = $derived(report.kind === 'test' ? [...report.cases].sort((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed')) : []);
+  const cases = $derived(
+    report.kind === 'test'
+      ? [...report.cases].sort((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'))
+      : [],
+  );
 </script>
 
 <section data-testid="library-report" data-good={said.isGood}>
-  <p class="verdict" class:bad={!said.isGood}><Icon name={said.isGood ? 'check' : 'cross'} /><b>{said.text}</b> <span class="mono">{report.file}</span></p>
+  <p class="verdict" class:bad={!said.isGood}>
+    <Icon name={said.isGood ? 'check' : 'cross'} /><b>{said.text}</b> <span class="mono">{report.file}</span>
+  </p>
   {#if report.kind === 'inspect'}
     <ul>
       {#each report.problems as problem, i (i)}<li class="bad">{problem}</li>{/each}
@@ -22,7 +28,11 @@
     <table aria-label="Cases">
       <tbody>
         {#each cases as one, i (i)}
-          <tr class:bad={one.verdict === 'failed'}><td>{one.verdict}</td><th scope="row">{one.name}</th><td>{one.text}{#if one.verdict === 'failed'}<small>Rule: {one.about}</small>{/if}</td></tr>
+          <tr class:bad={one.verdict === 'failed'}>
+            <td>{one.verdict}</td><th scope="row">{one.name}</th><td>
+              {one.text}{#if one.verdict === 'failed'}<small>Rule: {one.about}</small>{/if}
+            </td>
+          </tr>
         {/each}
       </tbody>
     </table>

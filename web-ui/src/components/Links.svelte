@@ -21,13 +21,16 @@
   const at = (name: string) => places.find((place) => place.name === name) ?? { name, x: 0, y: 0 };
   const WITNESS = { x: 164, y: 56 };
   const split = $derived(den.lab === null ? [] : parts(den.lab, den.quorum));
-  const running = $derived(new Set((den.lab?.Nodes ?? []).filter((node) => node.Process === 'running').map((node) => node.Name)));
+  const running = $derived(
+    new Set((den.lab?.Nodes ?? []).filter((node) => node.Process === 'running').map((node) => node.Name)),
+  );
   const hears = (name: string) => running.has(name);
   const isStorageCut = (name: string) => den.process(name)?.StorageCut === true;
 
   const act = (link: Link) => setLink(link.from, link.to, link.cut === 'none');
   const words = (link: Link) => (link.cut === 'none' ? 'whole' : link.cut === 'both' ? 'cut' : 'cut one way');
-  const preview = (action: Action | null) => (desk.preview = action === null ? null : ((sim.isOn ? sim.words(action.requests) : null) ?? action.command));
+  const preview = (action: Action | null) =>
+    (desk.preview = action === null ? null : ((sim.isOn ? sim.words(action.requests) : null) ?? action.command));
   const press = (action: Action) => void (den.canAct && desk.perform(action));
   function keyed(event: KeyboardEvent, action: Action): void {
     if (event.key !== 'Enter' && event.key !== ' ') return;
@@ -56,7 +59,15 @@
         >
           <title>{link.from} – {link.to}: {words(link)}. Click to {link.cut === 'none' ? 'cut' : 'repair'}.</title>
           <line class="reach" x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
-          <line class="wire" class:off={link.cut !== 'none'} class:none={!hears(link.from) || !hears(link.to)} x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
+          <line
+            class="wire"
+            class:off={link.cut !== 'none'}
+            class:none={!hears(link.from) || !hears(link.to)}
+            x1={a.x}
+            y1={a.y}
+            x2={b.x}
+            y2={b.y}
+          />
         </g>
       {/each}
       {#if witness !== null}
@@ -76,27 +87,70 @@
             onfocus={() => preview(setStorage(name, !isStorageCut(name)))}
             onblur={() => preview(null)}
           >
-            <title>{name} and {witness.Resource}: {isStorageCut(name) ? 'cut' : isHost ? 'the witness votes there' : 'whole'}. Click to {isStorageCut(name) ? 'repair' : 'cut'}.</title>
+            <title>
+              {name} and {witness.Resource}: {isStorageCut(name)
+                ? 'cut'
+                : isHost
+                  ? 'the witness votes there'
+                  : 'whole'}. Click to {isStorageCut(name) ? 'repair' : 'cut'}.
+            </title>
             <line class="reach" x1={at(name).x} y1={at(name).y} x2={WITNESS.x} y2={WITNESS.y} />
-            <line class={isHost ? 'hold' : 'wire none'} class:off={isStorageCut(name)} x1={at(name).x} y1={at(name).y} x2={WITNESS.x} y2={WITNESS.y} />
+            <line
+              class={isHost ? 'hold' : 'wire none'}
+              class:off={isStorageCut(name)}
+              x1={at(name).x}
+              y1={at(name).y}
+              x2={WITNESS.x}
+              y2={WITNESS.y}
+            />
           </g>
         {/each}
-        <rect x={WITNESS.x - 16} y={WITNESS.y - 16} width="32" height="32" rx="5" transform="rotate(45 {WITNESS.x} {WITNESS.y})" class="witness" class:away={!witness.Healthy} />
+        <rect
+          x={WITNESS.x - 16}
+          y={WITNESS.y - 16}
+          width="32"
+          height="32"
+          rx="5"
+          transform="rotate(45 {WITNESS.x} {WITNESS.y})"
+          class="witness"
+          class:away={!witness.Healthy}
+        />
         <text x={WITNESS.x} y={WITNESS.y} class="small-text">{witness.Kind === 'FileShare' ? 'share' : 'disk'}</text>
       {/if}
       {#each places as place (place.name)}
         {@const isDown = !hears(place.name)}
-        <g class="ball-of" class:down={isDown} role="button" tabindex="0" aria-label={place.name} style={course.colour(place.name)} onclick={() => desk.select({ Kind: 'Node', Name: place.name })} onkeydown={(event) => event.key === 'Enter' && desk.select({ Kind: 'Node', Name: place.name })}>
+        <g
+          class="ball-of"
+          class:down={isDown}
+          role="button"
+          tabindex="0"
+          aria-label={place.name}
+          style={course.colour(place.name)}
+          onclick={() => desk.select({ Kind: 'Node', Name: place.name })}
+          onkeydown={(event) => event.key === 'Enter' && desk.select({ Kind: 'Node', Name: place.name })}
+        >
           <circle class="ball" cx={place.x} cy={place.y} r="17" />
           <text x={place.x} y={place.y}>{place.name.length > 4 ? `${place.name.slice(0, 3)}…` : place.name}</text>
         </g>
       {/each}
     </svg>
   {:else}
-    <Matrix {names} {links} {hears} point={(link) => preview(link === null ? null : act(link))} press={(link) => press(act(link))} />
+    <Matrix
+      {names}
+      {links}
+      {hears}
+      point={(link) => preview(link === null ? null : act(link))}
+      press={(link) => press(act(link))}
+    />
   {/if}
   {#if split.length > 1}
-    <figcaption data-testid="parts">{split.map((part) => `${part.nodes.length > 3 ? `${part.nodes.length} nodes` : part.nodes.join(' + ')}: ${part.votes}`).join(' | ')} <span class="soft">votes</span></figcaption>
+    <figcaption data-testid="parts">
+      {split
+        .map(
+          (part) => `${part.nodes.length > 3 ? `${part.nodes.length} nodes` : part.nodes.join(' + ')}: ${part.votes}`,
+        )
+        .join(' | ')} <span class="soft">votes</span>
+    </figcaption>
   {/if}
 </figure>
 

@@ -17,18 +17,32 @@
   });
   /** What a network carries, as its cmdlet says it. */
   const ROLES = ['None', 'Cluster', 'Client', 'ClusterAndClient'];
-  const shown = (value: unknown, column: string) => (column === 'Role' && typeof value === 'number' ? (ROLES[value] ?? value) : Array.isArray(value) ? value.join(', ') || '–' : String(value ?? '–'));
-  const heading = (name: string) => name.replace(/([a-z])([A-Z])/g, '$1 $2').replace(/ [A-Z](?=[a-z])/g, (word) => word.toLowerCase());
+  const shown = (value: unknown, column: string) =>
+    column === 'Role' && typeof value === 'number'
+      ? (ROLES[value] ?? value)
+      : Array.isArray(value)
+        ? value.join(', ') || '–'
+        : String(value ?? '–');
+  const heading = (name: string) =>
+    name.replace(/([a-z])([A-Z])/g, '$1 $2').replace(/ [A-Z](?=[a-z])/g, (word) => word.toLowerCase());
 </script>
 
 {#if title !== undefined}<h2>{title}</h2>{/if}
 <table aria-label={title ?? path}>
-  <thead><tr>{#each columns as column (column)}<th>{heading(column)}</th>{/each}</tr></thead>
+  <thead>
+    <tr>
+      {#each columns as column (column)}<th>{heading(column)}</th>{/each}
+    </tr>
+  </thead>
   <tbody>
     {#each rows.value ?? [] as row, i (i)}
-      <tr>{#each columns as column (column)}<td>{shown(row[column], column)}</td>{/each}</tr>
+      <tr>
+        {#each columns as column (column)}<td>{shown(row[column], column)}</td>{/each}
+      </tr>
     {:else}
-      <tr><td class="none" colspan={columns.length}>{rows.problem ?? (rows.value === null ? 'Asking…' : empty)}</td></tr>
+      <tr>
+        <td class="none" colspan={columns.length}>{rows.problem ?? (rows.value === null ? 'Asking…' : empty)}</td>
+      </tr>
     {/each}
   </tbody>
 </table>

@@ -1,6 +1,16 @@
 <!-- All about one node, below its row. -->
 <script lang="ts">
-  import { clearQuarantine, freezeNode, killNode, pauseNode, resumeNode, setNodeProperty, setStorage, startNode, thawNode } from '../lib/actions';
+  import {
+    clearQuarantine,
+    freezeNode,
+    killNode,
+    pauseNode,
+    resumeNode,
+    setNodeProperty,
+    setStorage,
+    startNode,
+    thawNode,
+  } from '../lib/actions';
   import { part } from '../lib/api/client';
   import type { ClusterNode } from '../lib/api/types';
   import { den } from '../lib/den.svelte';
@@ -38,31 +48,41 @@
 
 <div>
   <h3>Facts</h3>
-<Facts
-  facts={[
-    ['Leader', node.Leader === undefined ? undefined : node.Leader ? 'yes' : 'no'],
-    ['Quorum resource', node.QuorumOwner ? 'owned here' : undefined],
-    ['Groups', groups],
-    ['Id', node.Id],
-    ['Vote', node.NodeWeight === undefined ? undefined : `${node.NodeWeight} configured, ${voter?.Vote ?? node.DynamicWeight ?? '?'} in force`],
-    ['Why', voter?.Why],
-    ['Status', node.StatusInformation === 'Normal' ? undefined : node.StatusInformation],
-    ['Quarantine ends', node.QuarantineEndsMs == null ? undefined : `in ${span(node.QuarantineEndsMs)}`],
-    ['Storage path', process?.StorageCut ? 'cut' : undefined],
-    ['Drain', node.DrainStatus === undefined ? undefined : spaced(node.DrainStatus)],
-    ['Last heard', node.LastHeardMs == null ? undefined : `${span(node.LastHeardMs)} ago`],
-    ['Process', process?.Process],
-    ['Process id', process?.Process === 'stopped' ? undefined : node.ProcessId],
-    ['Restarts', process?.Restarts],
-    ['Address', node.Address],
-    ['API', node.ApiAddress ?? process?.ApiAddress],
-  ]}
-/>
+  <Facts
+    facts={[
+      ['Leader', node.Leader === undefined ? undefined : node.Leader ? 'yes' : 'no'],
+      ['Quorum resource', node.QuorumOwner ? 'owned here' : undefined],
+      ['Groups', groups],
+      ['Id', node.Id],
+      [
+        'Vote',
+        node.NodeWeight === undefined
+          ? undefined
+          : `${node.NodeWeight} configured, ${voter?.Vote ?? node.DynamicWeight ?? '?'} in force`,
+      ],
+      ['Why', voter?.Why],
+      ['Status', node.StatusInformation === 'Normal' ? undefined : node.StatusInformation],
+      ['Quarantine ends', node.QuarantineEndsMs == null ? undefined : `in ${span(node.QuarantineEndsMs)}`],
+      ['Storage path', process?.StorageCut ? 'cut' : undefined],
+      ['Drain', node.DrainStatus === undefined ? undefined : spaced(node.DrainStatus)],
+      ['Last heard', node.LastHeardMs == null ? undefined : `${span(node.LastHeardMs)} ago`],
+      ['Process', process?.Process],
+      ['Process id', process?.Process === 'stopped' ? undefined : node.ProcessId],
+      ['Restarts', process?.Restarts],
+      ['Address', node.Address],
+      ['API', node.ApiAddress ?? process?.ApiAddress],
+    ]}
+  />
 </div>
 <div><ObjectEvents kind="Node" {name} /></div>
 <div>
   <h3>Each button is a command</h3>
   <CommandList actions={[...inCluster, ...inLab]} />
-  <button type="button" class="link" aria-expanded={isWhole} onclick={() => (isWhole = !isWhole)}>{isWhole ? 'Hide the properties' : 'All properties'}</button>
-  {#if isWhole}<ObjectProperties path="/nodes/{part(name)}" set={(property, value) => setNodeProperty(name, property, value)} />{/if}
+  <button type="button" class="link" aria-expanded={isWhole} onclick={() => (isWhole = !isWhole)}>
+    {isWhole ? 'Hide the properties' : 'All properties'}
+  </button>
+  {#if isWhole}<ObjectProperties
+      path="/nodes/{part(name)}"
+      set={(property, value) => setNodeProperty(name, property, value)}
+    />{/if}
 </div>

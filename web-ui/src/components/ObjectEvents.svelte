@@ -8,7 +8,9 @@
   let { kind, name }: { kind: Kind; name: string } = $props();
   /** How many are shown here; the history below has all. */
   const SHOWN = 12;
-  const list = $derived(den.entries.filter((one) => one.Level !== 'Debug' && isAbout(one, { Kind: kind, Name: name })).slice(0, SHOWN));
+  const list = $derived(
+    den.entries.filter((one) => one.Level !== 'Debug' && isAbout(one, { Kind: kind, Name: name })).slice(0, SHOWN),
+  );
 </script>
 
 <section>
@@ -18,7 +20,10 @@
       <li data-tone={levelTone(entry.Level)}>
         <time class="mono">{clock(entry.at)}</time>
         <div>
-          <p>{#if entry.EventId !== null}<strong>{entry.EventId}</strong>{/if} {entry.Text}</p>
+          <p>
+            {#if entry.EventId !== null}<strong>{entry.EventId}</strong>{/if}
+            {entry.Text}
+          </p>
           {#each entry.Why as sentence, i (i)}<p class="why">{sentence}</p>{/each}
         </div>
       </li>

@@ -17,4 +17,10 @@
   $effect(load);
 </script>
 
-<PropertyTable {title} properties={listed.value} problem={listed.isAbsent ? 'This service does not list them.' : listed.problem} {set} changed={load} />
+<PropertyTable
+  {title}
+  properties={listed.value}
+  problem={listed.isAbsent ? 'This service does not list them.' : listed.problem}
+  {set}
+  changed={load}
+/>

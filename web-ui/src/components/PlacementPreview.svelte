@@ -7,7 +7,10 @@
 
   let { group }: { group: string } = $props();
   /** `hosts 1 group(s)` as one would say it. */
-  const counted = (text: string) => text.replace(/\b(\d+) group\(s\)/, (_, count) => (count === '0' ? 'no group' : count === '1' ? '1 group' : `${count} groups`));
+  const counted = (text: string) =>
+    text.replace(/\b(\d+) group\(s\)/, (_, count) =>
+      count === '0' ? 'no group' : count === '1' ? '1 group' : `${count} groups`,
+    );
   const placement = new Fetched<Placement>();
 
   $effect(() => {
@@ -20,10 +23,15 @@
 <section data-testid="placement">
   <h3 class="label">If it had to fail over now</h3>
   {#if placement.value !== null}
-    <p>{placement.value.Chosen === null ? 'No node could take it.' : ''}{#if placement.value.Chosen !== null}It would go to <strong>{placement.value.Chosen}</strong>.{/if}</p>
+    <p>
+      {placement.value.Chosen === null ? 'No node could take it.' : ''}{#if placement.value.Chosen !== null}It would go
+        to <strong>{placement.value.Chosen}</strong>.{/if}
+    </p>
     <ul>
       {#each placement.value.Candidates ?? [] as candidate (candidate.Node)}
-        <li class:chosen={candidate.Node === placement.value.Chosen}><strong>{candidate.Node}</strong><span>{counted(candidate.Verdict ?? '')}</span></li>
+        <li class:chosen={candidate.Node === placement.value.Chosen}>
+          <strong>{candidate.Node}</strong><span>{counted(candidate.Verdict ?? '')}</span>
+        </li>
       {/each}
     </ul>
   {:else}

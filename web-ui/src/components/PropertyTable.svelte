@@ -22,7 +22,9 @@
   let draft = $state('');
   /** What only the service sets stands below what people can change. */
   const isFixed = (name: string) => properties?.[name]?.ReadOnly === true;
-  const names = $derived(Object.keys(properties ?? {}).sort((a, b) => Number(isFixed(a)) - Number(isFixed(b)) || a.localeCompare(b)));
+  const names = $derived(
+    Object.keys(properties ?? {}).sort((a, b) => Number(isFixed(a)) - Number(isFixed(b)) || a.localeCompare(b)),
+  );
   const isDefault = (name: string) => {
     const property = properties?.[name];
     return property === undefined || !('Default' in property) || shown(property.Default) === shown(property.Value);
@@ -32,7 +34,8 @@
   function meaning(property: Property | undefined): string {
     const parts = [property?.Type ?? ''];
     if (property?.Default != null) parts.push(`default ${shown(property.Default) || 'empty'}`);
-    if (property?.Minimum != null || property?.Maximum != null) parts.push(`${property.Minimum ?? ''} to ${property.Maximum ?? ''}`);
+    if (property?.Minimum != null || property?.Maximum != null)
+      parts.push(`${property.Minimum ?? ''} to ${property.Maximum ?? ''}`);
     return parts.filter(Boolean).join(', ');
   }
 
@@ -75,20 +78,40 @@
           {#if editing === name}
             <form onsubmit={(event) => submitted(event, name)}>
               {#if Array.isArray(property?.Value)}
-                <textarea class="field" rows="3" aria-label={name} bind:value={draft} onkeydown={keyed} use:focus></textarea>
+                <textarea class="field" rows="3" aria-label={name} bind:value={draft} onkeydown={keyed} use:focus
+                ></textarea>
               {:else}
-                <input class="field" aria-label={name} data-testid="edit-{name}" bind:value={draft} onkeydown={keyed} use:focus />
+                <input
+                  class="field"
+                  aria-label={name}
+                  data-testid="edit-{name}"
+                  bind:value={draft}
+                  onkeydown={keyed}
+                  use:focus
+                />
               {/if}
               <div class="buttons">
                 <button class="small" data-testid="save-{name}">Set</button>
-                {#if property !== undefined && 'Default' in property}<button type="button" class="small" onclick={() => save(name, null)}>Default</button>{/if}
+                {#if property !== undefined && 'Default' in property}<button
+                    type="button"
+                    class="small"
+                    onclick={() => save(name, null)}
+                  >
+                    Default
+                  </button>{/if}
                 <button type="button" class="small" onclick={() => (editing = null)}>Cancel</button>
               </div>
             </form>
           {:else if property?.ReadOnly || !den.canAct}
             <span class="mono fixed" title="Read only">{shown(property?.Value) || '–'}</span>
           {:else}
-            <button type="button" class="plain mono value" aria-label="Change {name}" data-testid="change-{name}" onclick={() => edit(name)}>
+            <button
+              type="button"
+              class="plain mono value"
+              aria-label="Change {name}"
+              data-testid="change-{name}"
+              onclick={() => edit(name)}
+            >
               {shown(property?.Value) || '–'}<Icon name="right" size={10} />
             </button>
           {/if}

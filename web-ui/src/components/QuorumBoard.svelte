@@ -13,15 +13,27 @@
 </script>
 
 {#if quorum !== null}
-  <section class="board" aria-label="Quorum" data-testid="quorum-board" data-model={quorum.QuorumType} data-host={quorum.Witness?.HostNode ?? ''}>
+  <section
+    class="board"
+    aria-label="Quorum"
+    data-testid="quorum-board"
+    data-model={quorum.QuorumType}
+    data-host={quorum.Witness?.HostNode ?? ''}
+  >
     <div class="meaning">
-      <h2>{spaced(quorum.QuorumType ?? '')}{#if quorum.FixQuorum === 1}, forced on {quorum.ForcedBy}{/if}</h2>
+      <h2>
+        {spaced(quorum.QuorumType ?? '')}{#if quorum.FixQuorum === 1}, forced on {quorum.ForcedBy}{/if}
+      </h2>
       <ul data-testid="quorum-explanation">
         {#each quorum.Explanation as sentence, i (i)}<li>{sentence}</li>{/each}
       </ul>
-      <p class="ways"><QuorumChoice {quorum} />{#if den.lab !== null && !den.quorumLost}<ForceQuorum />{/if}</p>
+      <p class="ways">
+        <QuorumChoice {quorum} />{#if den.lab !== null && !den.quorumLost}<ForceQuorum />{/if}
+      </p>
       <p><code class="mono">cluster quorum explain --what-if n1,n2</code></p>
-      <button type="button" class="link" aria-expanded={isWhole} onclick={() => (isWhole = !isWhole)}>{isWhole ? 'Hide the properties' : 'All properties of the cluster'}</button>
+      <button type="button" class="link" aria-expanded={isWhole} onclick={() => (isWhole = !isWhole)}>
+        {isWhole ? 'Hide the properties' : 'All properties of the cluster'}
+      </button>
       {#if isWhole}<ObjectProperties path="/cluster" title="Properties of the cluster" set={setClusterProperty} />{/if}
     </div>
     <ArbitrationAxis />

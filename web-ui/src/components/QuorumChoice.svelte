@@ -13,13 +13,23 @@
     note?: string;
   }
   /** Types that can be a witness as they come; one of the user's own is set from the command line. */
-  const found = $derived(den.resources.filter((one) => one.ResourceType === 'Physical Disk' || one.ResourceType === 'File Share Witness'));
+  const found = $derived(
+    den.resources.filter((one) => one.ResourceType === 'Physical Disk' || one.ResourceType === 'File Share Witness'),
+  );
   const items = $derived.by(() => {
-    const all: Choice[] = quorum.QuorumType === 'NodeMajority' ? [] : [{ key: 'nodes', action: setQuorum('NodeMajority'), note: 'no witness' }];
+    const all: Choice[] =
+      quorum.QuorumType === 'NodeMajority'
+        ? []
+        : [{ key: 'nodes', action: setQuorum('NodeMajority'), note: 'no witness' }];
     for (const one of found) {
       const isSame = (model: string) => quorum.QuorumType === model && quorum.QuorumResource === one.Name;
-      const models = one.ResourceType === 'Physical Disk' ? (['NodeAndDiskMajority', 'DiskOnly'] as const) : (['NodeAndFileShareMajority'] as const);
-      for (const model of models) if (!isSame(model)) all.push({ key: `${model}-${one.Name}`, action: setQuorum(model, one.Name), note: one.Name });
+      const models =
+        one.ResourceType === 'Physical Disk'
+          ? (['NodeAndDiskMajority', 'DiskOnly'] as const)
+          : (['NodeAndFileShareMajority'] as const);
+      for (const model of models)
+        if (!isSame(model))
+          all.push({ key: `${model}-${one.Name}`, action: setQuorum(model, one.Name), note: one.Name });
     }
     return all;
   });

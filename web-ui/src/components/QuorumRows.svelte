@@ -19,9 +19,20 @@
 
 {#if votes !== undefined && votes.spans.length > 0}
   <div class="r" role="row" data-testid="votes-row" data-look={present?.look}>
-    <div class="name" role="rowheader"><button type="button" class="plain" aria-expanded={desk.isQuorumOpen} onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}>Votes</button></div>
+    <div class="name" role="rowheader">
+      <button
+        type="button"
+        class="plain"
+        aria-expanded={desk.isQuorumOpen}
+        onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}
+      >
+        Votes
+      </button>
+    </div>
     <div class="facts" role="cell">
-      <span class="st" class:bad={isLost && course.isKnown}><Icon name={isLost ? 'cross' : 'check'} size={13} />{isLost ? 'Lost' : 'Kept'}</span>
+      <span class="st" class:bad={isLost && course.isKnown}>
+        <Icon name={isLost ? 'cross' : 'check'} size={13} />{isLost ? 'Lost' : 'Kept'}
+      </span>
       <span>{quorum === null || den.isSilent ? '' : `${quorum.Present} of ${quorum.Votes}`}</span>
       <span>{quorum === null ? '' : `${quorum.Needed} needed`}</span>
     </div>
@@ -30,7 +41,16 @@
 {/if}
 {#if witness !== null}
   <div class="r" role="row" data-testid="witness-row" data-host={host}>
-    <div class="name" role="rowheader"><button type="button" class="plain" aria-expanded={desk.isQuorumOpen} onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}>{kind}</button></div>
+    <div class="name" role="rowheader">
+      <button
+        type="button"
+        class="plain"
+        aria-expanded={desk.isQuorumOpen}
+        onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}
+      >
+        {kind}
+      </button>
+    </div>
     <div class="facts" role="cell">
       <span class="st"><Icon name={host === null ? 'ask' : 'check'} size={13} />{host === null ? 'Free' : 'Held'}</span>
       <span>{host === null ? 'by nobody' : `by ${host}`}</span>

@@ -9,8 +9,18 @@
   const away = $derived(members.filter((one) => one.gone !== null));
   const from = $derived(Math.min(...away.map((one) => one.gone ?? Infinity)));
   const step = $derived(100 / away.length);
-  const before = $derived(`M0 0 ${away.map((one, i) => `H${x(one.gone ?? 0).toFixed(2)} V${((i + 1) * step).toFixed(2)}`).join(' ')} H0 Z`);
-  const edge = $derived(away.filter((one) => !one.isOpen).map((one, i) => `${i === 0 ? `M${x(one.back).toFixed(2)} 0` : `H${x(one.back).toFixed(2)}`} V${((i + 1) * step).toFixed(2)}`).join(' '));
+  const before = $derived(
+    `M0 0 ${away.map((one, i) => `H${x(one.gone ?? 0).toFixed(2)} V${((i + 1) * step).toFixed(2)}`).join(' ')} H0 Z`,
+  );
+  const edge = $derived(
+    away
+      .filter((one) => !one.isOpen)
+      .map(
+        (one, i) =>
+          `${i === 0 ? `M${x(one.back).toFixed(2)} 0` : `H${x(one.back).toFixed(2)}`} V${((i + 1) * step).toFixed(2)}`,
+      )
+      .join(' '),
+  );
   const after = $derived(edge === '' ? '' : `${edge} H${x(course.end).toFixed(2)} V0 Z`);
   const labels = $derived(
     [
@@ -23,15 +33,28 @@
   );
 </script>
 
-<div class="lane" role="img" aria-label="{away.length} groups were away. {labels.map((one) => `${one.text} ${span(one.ms)}`).join(', ')}">
+<div
+  class="lane"
+  role="img"
+  aria-label="{away.length} groups were away. {labels.map((one) => `${one.text} ${span(one.ms)}`).join(', ')}"
+>
   <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
     <path d={before} />
     <path d={after} />
     <path class="edge" d={edge} vector-effect="non-scaling-stroke" />
   </svg>
-  {#each course.axis.pieces as piece (piece.left)}{#if piece.isFold}<i class="cut tall" style:left="{50 * (piece.left + piece.right)}%"></i>{/if}{/each}
+  {#each course.axis.pieces as piece (piece.left)}{#if piece.isFold}<i
+        class="cut tall"
+        style:left="{50 * (piece.left + piece.right)}%"
+      ></i>{/if}{/each}
   {#each labels as label (label.text)}
-    <span class="at" style:top="calc({label.top}% - {label.top === 100 ? 0.75 : 0}rem)" style:right="{100 - label.left}%">{label.text} <b>{span(label.ms)}</b></span>
+    <span
+      class="at"
+      style:top="calc({label.top}% - {label.top === 100 ? 0.75 : 0}rem)"
+      style:right="{100 - label.left}%"
+    >
+      {label.text} <b>{span(label.ms)}</b>
+    </span>
   {/each}
 </div>
 

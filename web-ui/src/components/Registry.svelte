@@ -32,17 +32,26 @@
     label: 'Set',
     hint: `Set ${value} of ${at}`,
     command: `cluster registry set ${quoted(at)} ${quoted(value)} ${quoted(shown(given))} --type ${type}`,
-    requests: [{ method: 'PUT', path: `/registry?key=${encodeURIComponent(at)}`, body: { Values: [{ Name: value, Type: type, Value: given }] } }],
+    requests: [
+      {
+        method: 'PUT',
+        path: `/registry?key=${encodeURIComponent(at)}`,
+        body: { Values: [{ Name: value, Type: type, Value: given }] },
+      },
+    ],
   });
   const remove = (value: string): Action => ({
     label: 'Delete',
     hint: `Delete ${value} of ${at}`,
     command: `cluster registry delete ${quoted(at)} ${quoted(value)}`,
-    requests: [{ method: 'DELETE', path: `/registry?key=${encodeURIComponent(at)}&value=${encodeURIComponent(value)}` }],
+    requests: [
+      { method: 'DELETE', path: `/registry?key=${encodeURIComponent(at)}&value=${encodeURIComponent(value)}` },
+    ],
   });
   async function save(event: SubmitEvent, value: Key['Values'][number]): Promise<void> {
     event.preventDefault();
-    if (await desk.perform(put(value.Name, value.Type, typed(draft, value.Type, value.Value)))) [editing, name] = [null, ''];
+    if (await desk.perform(put(value.Name, value.Type, typed(draft, value.Type, value.Value))))
+      [editing, name] = [null, ''];
     load();
   }
 </script>
@@ -51,10 +60,22 @@
   <div class="keys">
     <p class="path">
       <button type="button" class="link" onclick={() => (at = '')}>Cluster</button>
-      {#each steps as step, i (i)}<span>\</span><button type="button" class="link" onclick={() => (at = steps.slice(0, i + 1).join('\\'))}>{step}</button>{/each}
+      {#each steps as step, i (i)}<span>\</span><button
+          type="button"
+          class="link"
+          onclick={() => (at = steps.slice(0, i + 1).join('\\'))}
+        >
+          {step}
+        </button>{/each}
     </p>
     <ul>
-      {#each key.value?.Keys ?? [] as child (child)}<li><button type="button" class="plain" data-testid="key-{child}" onclick={() => (at = below(child))}><span>{child}{#if known.has(child)}<small>{known.get(child)}</small>{/if}</span><Icon name="right" size={11} /></button></li>{:else}<li class="soft">No keys below.</li>{/each}
+      {#each key.value?.Keys ?? [] as child (child)}<li>
+          <button type="button" class="plain" data-testid="key-{child}" onclick={() => (at = below(child))}>
+            <span>
+              {child}{#if known.has(child)}<small>{known.get(child)}</small>{/if}
+            </span><Icon name="right" size={11} />
+          </button>
+        </li>{:else}<li class="soft">No keys below.</li>{/each}
     </ul>
   </div>
   <div class="values">
@@ -65,19 +86,52 @@
         <dd>
           {#if editing === value.Name}
             <form onsubmit={(event) => save(event, value)}>
-              {#if Array.isArray(value.Value)}<textarea class="field" aria-label={value.Name} rows="3" bind:value={draft}></textarea>{:else}<input class="field" aria-label={value.Name} data-testid="value-edit" bind:value={draft} />{/if}
+              {#if Array.isArray(value.Value)}<textarea
+                  class="field"
+                  aria-label={value.Name}
+                  rows="3"
+                  bind:value={draft}></textarea>{:else}<input
+                  class="field"
+                  aria-label={value.Name}
+                  data-testid="value-edit"
+                  bind:value={draft}
+                />{/if}
               <button class="btn" data-testid="value-save">Set</button>
-              <button type="button" class="btn danger" onclick={async () => { await desk.perform(remove(value.Name)); editing = null; load(); }}>Delete</button>
+              <button
+                type="button"
+                class="btn danger"
+                onclick={async () => {
+                  await desk.perform(remove(value.Name));
+                  editing = null;
+                  load();
+                }}
+              >
+                Delete
+              </button>
               <button type="button" class="btn bare" onclick={() => (editing = null)}>Cancel</button>
             </form>
           {:else}
-            <button type="button" class="plain mono" data-testid="value-{value.Name}" onclick={() => ([editing, draft] = [value.Name, shown(value.Value)])}>{shown(value.Value) || '–'}</button>
+            <button
+              type="button"
+              class="plain mono"
+              data-testid="value-{value.Name}"
+              onclick={() => ([editing, draft] = [value.Name, shown(value.Value)])}
+            >
+              {shown(value.Value) || '–'}
+            </button>
           {/if}
         </dd>
       {/each}
     </dl>
     {#if editing === ''}
-      <form onsubmit={(event) => save(event, { Name: name, Type: 'REG_SZ', Value: '' })}><input class="field" aria-label="Name" placeholder="name" bind:value={name} /><input class="field" aria-label="Value" placeholder="text" bind:value={draft} /><button class="btn">Set</button></form>
+      <form onsubmit={(event) => save(event, { Name: name, Type: 'REG_SZ', Value: '' })}>
+        <input class="field" aria-label="Name" placeholder="name" bind:value={name} /><input
+          class="field"
+          aria-label="Value"
+          placeholder="text"
+          bind:value={draft}
+        /><button class="btn">Set</button>
+      </form>
     {:else if at !== ''}
       <button type="button" class="link" onclick={() => ([editing, draft, name] = ['', '', ''])}>New value</button>
     {/if}

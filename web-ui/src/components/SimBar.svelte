@@ -22,19 +22,50 @@
 </script>
 
 <section class="simbar" aria-label="Simulation" data-testid="sim-bar">
-  <b>{sim.isFromLive ? 'Simulation' : 'Playground'}</b><span>{sim.title}. {sim.isFromLive ? 'Nothing here touches the cluster.' : 'All of it runs in this page.'}</span>
+  <b>{sim.isFromLive ? 'Simulation' : 'Playground'}</b><span>
+    {sim.title}. {sim.isFromLive ? 'Nothing here touches the cluster.' : 'All of it runs in this page.'}
+  </span>
   <span class="steps">
-    <button type="button" class="btn" aria-label="To the beginning" onclick={() => (sim.pause(), void sim.go(0))}><Icon name="first" /></button>
-    <button type="button" class="btn" aria-label="One event back" data-testid="sim-back" onclick={() => sim.step(-1)}><Icon name="left" /></button>
-    <button type="button" class="btn on" data-testid="sim-play" onclick={() => (sim.isPlaying ? sim.pause() : sim.play())}><Icon name={sim.isPlaying ? 'pause' : 'play'} />{sim.isPlaying ? 'Pause' : 'Play'}</button>
-    <button type="button" class="btn" aria-label="One event forward" data-testid="sim-step" onclick={() => sim.step(1)}><Icon name="right" /></button>
-    <select class="btn" aria-label="Speed" bind:value={sim.speed}>{#each SPEEDS as speed (speed)}<option value={speed}>{speed}×</option>{/each}</select>
+    <button type="button" class="btn" aria-label="To the beginning" onclick={() => (sim.pause(), void sim.go(0))}>
+      <Icon name="first" />
+    </button>
+    <button type="button" class="btn" aria-label="One event back" data-testid="sim-back" onclick={() => sim.step(-1)}>
+      <Icon name="left" />
+    </button>
+    <button
+      type="button"
+      class="btn on"
+      data-testid="sim-play"
+      onclick={() => (sim.isPlaying ? sim.pause() : sim.play())}
+    >
+      <Icon name={sim.isPlaying ? 'pause' : 'play'} />{sim.isPlaying ? 'Pause' : 'Play'}
+    </button>
+    <button type="button" class="btn" aria-label="One event forward" data-testid="sim-step" onclick={() => sim.step(1)}>
+      <Icon name="right" />
+    </button>
+    <select class="btn" aria-label="Speed" bind:value={sim.speed}>
+      {#each SPEEDS as speed (speed)}<option value={speed}>{speed}×</option>{/each}
+    </select>
   </span>
   <output class="clock" data-testid="sim-now">+{(sim.now / 1000).toFixed(2)} s</output>
   <span class="end">
-    <button type="button" class="btn" data-testid="sim-share" title={sim.isFromLive ? 'An address with the copy of the cluster and all that was done to it' : 'An address with the whole story'} onclick={share}><Icon name="share" />{isShared ? 'Address copied' : 'Share'}</button>
-    {#if !sim.isFromLive}<button type="button" class="btn" onclick={() => (playground.isOpen = true)}>All stories</button>{/if}
-    {#if !playground.isAlone}<button type="button" class="btn on" data-testid="sim-leave" onclick={leave}>Back to the live cluster</button>{/if}
+    <button
+      type="button"
+      class="btn"
+      data-testid="sim-share"
+      title={sim.isFromLive
+        ? 'An address with the copy of the cluster and all that was done to it'
+        : 'An address with the whole story'}
+      onclick={share}
+    >
+      <Icon name="share" />{isShared ? 'Address copied' : 'Share'}
+    </button>
+    {#if !sim.isFromLive}<button type="button" class="btn" onclick={() => (playground.isOpen = true)}>
+        All stories
+      </button>{/if}
+    {#if !playground.isAlone}<button type="button" class="btn on" data-testid="sim-leave" onclick={leave}>
+        Back to the live cluster
+      </button>{/if}
   </span>
 </section>
 

@@ -13,7 +13,12 @@
   const lines = $derived(text.replace(/\n$/, '').split('\n'));
   const done = $derived(new Map((sim.course?.steps ?? []).map((step) => [step.Line, step])));
   const here = $derived((sim.course?.steps ?? []).findLast((step) => step.To <= sim.now)?.Line ?? null);
-  const told = $derived(den.entries.filter((one) => one.Level !== 'Debug' && one.Change?.What !== 'State').slice(0, 60).toReversed());
+  const told = $derived(
+    den.entries
+      .filter((one) => one.Level !== 'Debug' && one.Change?.What !== 'State')
+      .slice(0, 60)
+      .toReversed(),
+  );
   let log = $state<HTMLOListElement | null>(null);
   $effect(() => {
     void told.length;
@@ -36,28 +41,56 @@
     const step = done.get(line);
     if (step === undefined || step.To > sim.now || step.From >= asks) return '';
     if (step.Failure !== null) return 'not so';
-    return /^\s*(expect|until)/.test(lines[line - 1] ?? '') ? (step.To > step.From ? `${((step.To - step.From) / 1000).toFixed(1)} s` : 'true') : '';
+    return /^\s*(expect|until)/.test(lines[line - 1] ?? '')
+      ? step.To > step.From
+        ? `${((step.To - step.From) / 1000).toFixed(1)} s`
+        : 'true'
+      : '';
   }
 </script>
 
 <section class="editor" aria-label="Script and log">
   <header>
     <b>Script</b><span class="soft">Each click above becomes a line here</span>
-    <button type="button" class="btn bare" aria-pressed={isWriting} data-testid="sim-edit" onclick={() => (isWriting = !isWriting)}>{isWriting ? 'Show the outcome' : 'Write'}</button>
+    <button
+      type="button"
+      class="btn bare"
+      aria-pressed={isWriting}
+      data-testid="sim-edit"
+      onclick={() => (isWriting = !isWriting)}
+    >
+      {isWriting ? 'Show the outcome' : 'Write'}
+    </button>
   </header>
   {#if sim.problem !== null}<p class="problem" role="alert" data-testid="sim-problem">{sim.problem}</p>{/if}
   {#each sim.course?.failures ?? [] as failure (failure)}<p class="problem">{failure}</p>{/each}
   <div class="panes">
     {#if isWriting}
-      <textarea spellcheck="false" wrap="off" aria-label="The script" data-testid="sim-text" rows={Math.max(12, lines.length + 1)} value={text} oninput={typed}></textarea>
+      <textarea
+        spellcheck="false"
+        wrap="off"
+        aria-label="The script"
+        data-testid="sim-text"
+        rows={Math.max(12, lines.length + 1)}
+        value={text}
+        oninput={typed}></textarea>
     {:else}
       <ol class="script" data-testid="sim-script">
-        {#each lines as line, i (i)}<li class:here={here === i + 1} class:done={outcome(i + 1) !== ''} data-n={i + 1}><span>{line}</span><em>{outcome(i + 1)}</em></li>{/each}
+        {#each lines as line, i (i)}<li class:here={here === i + 1} class:done={outcome(i + 1) !== ''} data-n={i + 1}>
+            <span>{line}</span><em>{outcome(i + 1)}</em>
+          </li>{/each}
       </ol>
     {/if}
     <ol class="log" bind:this={log} data-testid="sim-log">
       {#each told as entry (entry.key)}
-        <li><time>+{((entry.at - (sim.course?.began ?? 0)) / 1000).toFixed(3)}</time><span>{#if entry.EventId !== null}<b>{entry.EventId}</b> {/if}{entry.Node === null || entry.Node === 'lab' ? '' : `${entry.Node}: `}{#if entry.Node === 'lab'}<b>{entry.Text}</b>{:else}{entry.Text}{/if}</span></li>
+        <li>
+          <time>+{((entry.at - (sim.course?.began ?? 0)) / 1000).toFixed(3)}</time><span>
+            {#if entry.EventId !== null}<b>{entry.EventId}</b>
+            {/if}{entry.Node === null || entry.Node === 'lab' ? '' : `${entry.Node}: `}{#if entry.Node === 'lab'}<b>
+                {entry.Text}
+              </b>{:else}{entry.Text}{/if}
+          </span>
+        </li>
       {/each}
     </ol>
   </div>

@@ -15,7 +15,15 @@
   }
   let { kind, name, missing, width, about = [] }: Props = $props();
 
-  const lane = $derived(kind === 'Node' ? course.nodeLane(name) : kind === 'Group' ? course.groupLane(name) : kind === 'Votes' ? course.together?.votes : (course.together?.witness ?? undefined));
+  const lane = $derived(
+    kind === 'Node'
+      ? course.nodeLane(name)
+      : kind === 'Group'
+        ? course.groupLane(name)
+        : kind === 'Votes'
+          ? course.together?.votes
+          : (course.together?.witness ?? undefined),
+  );
   const other = $derived.by((): Lanes<string> | undefined => {
     const beside = course.beside;
     if (beside === null) return undefined;
@@ -24,7 +32,8 @@
     return (kind === 'Node' ? beside.lanes.nodes : beside.lanes.groups).find((one) => one.name === name);
   });
   /** What went alike is drawn once. */
-  const told = (one: Lanes<string> | undefined) => JSON.stringify(one?.spans.map(({ from, look, owner, texts }) => [from, look, owner, texts]));
+  const told = (one: Lanes<string> | undefined) =>
+    JSON.stringify(one?.spans.map(({ from, look, owner, texts }) => [from, look, owner, texts]));
   const isOther = $derived(other !== undefined && told(other) !== told(lane));
   const notes = $derived(course.notes(kind === 'Node' || kind === 'Group' ? `${kind} ${name}` : kind.toLowerCase()));
   const colour = $derived(kind === 'Node' ? name : null);
@@ -33,7 +42,16 @@
 <div class="time" role="cell">
   {#if kind === 'Group'}<Forecast group={name} {width} />{/if}
   <Lane on={course} spans={lane?.spans ?? []} title={name} name={colour} {missing} {width} {notes} {about} />
-  {#if isOther && course.beside !== null}<Lane on={course.beside.on} spans={other?.spans ?? []} title="{name} in the other course" name={colour} {missing} {width} {about} isOther />{/if}
+  {#if isOther && course.beside !== null}<Lane
+      on={course.beside.on}
+      spans={other?.spans ?? []}
+      title="{name} in the other course"
+      name={colour}
+      {missing}
+      {width}
+      {about}
+      isOther
+    />{/if}
 </div>
 
 <style>

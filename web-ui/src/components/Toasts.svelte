@@ -13,14 +13,20 @@
     <article data-tone="bad" data-testid="toast" transition:fly={{ x: 30, duration: motion(180) }}>
       <Icon name="cross" size={16} />
       <div>
-        <p><strong>{toast.title}</strong>{#if toast.code}<span class="mono code">{toast.code}</span>{/if}</p>
+        <p>
+          <strong>{toast.title}</strong>{#if toast.code}<span class="mono code">{toast.code}</span>{/if}
+        </p>
         <p class="text">{toast.text}</p>
         {#if toast.facts.length > 0}
-          <p class="facts">{#each known(toast.facts) as [name, value] (name)}<span>{name}: {value}</span>{/each}</p>
+          <p class="facts">
+            {#each known(toast.facts) as [name, value] (name)}<span>{name}: {value}</span>{/each}
+          </p>
         {/if}
         <p class="mono command">{toast.command}</p>
       </div>
-      <button type="button" class="plain close" aria-label="Close" onclick={() => desk.dismiss(toast.id)}><Icon name="cross" size={14} /></button>
+      <button type="button" class="plain close" aria-label="Close" onclick={() => desk.dismiss(toast.id)}>
+        <Icon name="cross" size={14} />
+      </button>
     </article>
   {/each}
 </div>

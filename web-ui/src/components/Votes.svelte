@@ -12,11 +12,24 @@
   const all = $derived(tokens(quorum).sort((a, b) => rank(a) - rank(b)));
   const present = $derived(den.isSilent ? 0 : quorum.Present);
   const spare = $derived(present - quorum.Needed);
-  const words = $derived(spare < 0 ? `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.` : spare === 0 ? 'None to spare.' : `${spare} to spare.`);
-  const name = (token: Token) => (token.kind === 'witness' ? (quorum.Witness?.Kind === 'FileShare' ? 'share' : 'disk') : token.name);
+  const words = $derived(
+    spare < 0
+      ? `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.`
+      : spare === 0
+        ? 'None to spare.'
+        : `${spare} to spare.`,
+  );
+  const name = (token: Token) =>
+    token.kind === 'witness' ? (quorum.Witness?.Kind === 'FileShare' ? 'share' : 'disk') : token.name;
 </script>
 
-<div class="votes" data-testid="vote-meter" data-present={quorum.Present} data-needed={quorum.Needed} data-votes={quorum.Votes}>
+<div
+  class="votes"
+  data-testid="vote-meter"
+  data-present={quorum.Present}
+  data-needed={quorum.Needed}
+  data-votes={quorum.Votes}
+>
   {#if all.length <= BLOCKS}
     <ul class="row" aria-label="Votes">
       {#each all as token (token.kind + token.name)}
@@ -27,12 +40,22 @@
           data-testid="vote-{token.name}"
           data-vote={token.counts ? 1 : 0}
           data-present={token.isPresent}
-          title="{token.name}: {token.counts ? (token.isPresent ? 'its vote counts' : 'its vote is missing') : 'no vote'}{token.note === '' ? '' : `. ${token.note}`}"
+          title="{token.name}: {token.counts
+            ? token.isPresent
+              ? 'its vote counts'
+              : 'its vote is missing'
+            : 'no vote'}{token.note === '' ? '' : `. ${token.note}`}"
         >
           {name(token)}
         </li>
       {/each}
-      <li class="need" class:left={quorum.Needed >= all.length} data-t="{quorum.Needed} needed" style:left="calc({quorum.Needed} * (3rem + 3px) - 2.5px)" aria-hidden="true"></li>
+      <li
+        class="need"
+        class:left={quorum.Needed >= all.length}
+        data-t="{quorum.Needed} needed"
+        style:left="calc({quorum.Needed} * (3rem + 3px) - 2.5px)"
+        aria-hidden="true"
+      ></li>
     </ul>
   {:else}
     <div class="bar" role="img" aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed">
@@ -43,6 +66,14 @@
   <p>
     <b>{present} of {quorum.Votes} {quorum.Votes === 1 ? 'vote' : 'votes'}.</b>
     {words}
-    <button type="button" class="link" aria-expanded={desk.isQuorumOpen} data-testid="quorum-open" onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}>{desk.isQuorumOpen ? 'Close' : 'Why'}</button>
+    <button
+      type="button"
+      class="link"
+      aria-expanded={desk.isQuorumOpen}
+      data-testid="quorum-open"
+      onclick={() => (desk.isQuorumOpen = !desk.isQuorumOpen)}
+    >
+      {desk.isQuorumOpen ? 'Close' : 'Why'}
+    </button>
   </p>
 </div>

@@ -41,7 +41,8 @@
   const holes = $derived(
     gaps(spans).map((hole) => {
       const gap = { ...hole, to: end(hole.to) };
-      const starts = spans.find((span) => span.look === 'starting' && span.from > gap.from && span.from < gap.to)?.from ?? gap.to;
+      const starts =
+        spans.find((span) => span.look === 'starting' && span.from > gap.from && span.from < gap.to)?.from ?? gap.to;
       const drawn = said(gap, starts) === '' && said(gap, gap.to) !== '' ? gap.to : starts;
       return { ...gap, drawn, text: said(gap, drawn) };
     }),
@@ -56,7 +57,8 @@
     return texts.find((text) => fits(text, span.from, to)) ?? '';
   }
   /** Who was frozen all the time was not down. */
-  const word = (gap: Gap) => (spans.every((span) => span.look === 'frozen' || span.to <= gap.from || span.from >= gap.to) ? 'frozen' : missing);
+  const word = (gap: Gap) =>
+    spans.every((span) => span.look === 'frozen' || span.to <= gap.from || span.from >= gap.to) ? 'frozen' : missing;
   /** The length of a gap, as far as there is room for it until something starts. */
   function said(gap: Gap, starts: number): string {
     const length = words(gap.to - gap.from);
@@ -73,7 +75,14 @@
 </script>
 
 <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
-<div class="lane" class:quiet={isQuiet} class:other={isOther} role="group" aria-label="{title} over time" onkeydown={keyed}>
+<div
+  class="lane"
+  class:quiet={isQuiet}
+  class:other={isOther}
+  role="group"
+  aria-label="{title} over time"
+  onkeydown={keyed}
+>
   {#each spans as span (span.from)}
     {@const to = end(span.to)}
     {#if !UNSEEN.includes(span.look) && to > span.from}
@@ -84,8 +93,12 @@
         class:bare={text === ''}
         class:word={['off', 'alone', 'kept'].includes(span.look)}
         style="left: {x(span.from)}%; width: {x(to) - x(span.from)}%; {on.colour(span.owner ?? name)}"
-        title="{span.texts?.[0] ?? `${span.look}${span.owner === null ? '' : ` on ${span.owner}`}`}, {words(to - span.from)}">{#if text !== ''}<b>{text}</b>{/if}</span
+        title="{span.texts?.[0] ?? `${span.look}${span.owner === null ? '' : ` on ${span.owner}`}`}, {words(
+          to - span.from,
+        )}"
       >
+        {#if text !== ''}<b>{text}</b>{/if}
+      </span>
     {/if}
   {/each}
   {#each holes as gap, i (gap.from)}
@@ -102,9 +115,16 @@
       title="{length}. {spans.find((span) => span.from === gap.from)?.texts?.[0] ?? 'Why?'}"
       aria-label="{title}: {length}. Why?"
       data-testid="gap"
-      onclick={(event) => why.ask(event, { title: `${title}: ${length}`, from: gap.from, to: gap.to, entries: reasons(on.history, gap.from, gap.to, about, on.early) })}
-      >{#if gap.text !== ''}<span>{gap.text}</span>{/if}</button
+      onclick={(event) =>
+        why.ask(event, {
+          title: `${title}: ${length}`,
+          from: gap.from,
+          to: gap.to,
+          entries: reasons(on.history, gap.from, gap.to, about, on.early),
+        })}
     >
+      {#if gap.text !== ''}<span>{gap.text}</span>{/if}
+    </button>
   {/each}
   {#each marks as dot, i (dot.entries[0]?.key)}
     <button
@@ -116,7 +136,8 @@
       aria-label="{title}: {dot.entries[0]?.Text} Why?"
       data-testid="dot"
       data-step={dot.entries.find((entry) => entry.Step !== null)?.Step}
-      onclick={(event) => why.ask(event, { title, from: dot.entries[0]?.at ?? 0, to: dot.entries.at(-1)?.at ?? 0, entries: dot.entries })}
+      onclick={(event) =>
+        why.ask(event, { title, from: dot.entries[0]?.at ?? 0, to: dot.entries.at(-1)?.at ?? 0, entries: dot.entries })}
     ></button>
   {/each}
   {#each axis.pieces as piece (piece.left)}

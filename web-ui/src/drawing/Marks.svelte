@@ -16,7 +16,12 @@
   {#each flags as flag, i (i)}<i class="mark" class:dot={flag.isQuiet} style:left="{100 * flag.left}%"></i>{/each}
   {#if now !== null}
     <i class="now" style:left="{100 * now}%"></i>
-    {#if now < 0.995}<i class="ahead" class:veil={ahead !== 'unknown'} class:closed={ahead === 'closed'} style:left="{100 * now}%"></i>{/if}
+    {#if now < 0.995}<i
+        class="ahead"
+        class:veil={ahead !== 'unknown'}
+        class:closed={ahead === 'closed'}
+        style:left="{100 * now}%"
+      ></i>{/if}
   {/if}
 </div>
 

@@ -35,7 +35,13 @@
   {/if}
   <!-- Of some groups of a report nobody has said yet where they are. -->
   {#if place >= 0}
-    <span class="tok {token.kind}" style="--at: {place}; {token.kind === 'away' ? '' : on.colour(owner)}" data-testid="token-{name}" data-node={owner} data-kind={token.kind}>
+    <span
+      class="tok {token.kind}"
+      style="--at: {place}; {token.kind === 'away' ? '' : on.colour(owner)}"
+      data-testid="token-{name}"
+      data-node={owner}
+      data-kind={token.kind}
+    >
       <Icon name={token.icon} size={13} /><span class="on">{owner}</span>{token.word}
     </span>
   {/if}

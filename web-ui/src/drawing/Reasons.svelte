@@ -36,7 +36,16 @@
   const after = (ms: number) => (Math.abs(ms) < 1 ? '' : `+${(Math.max(0, ms) / 1000).toFixed(2)}`);
 </script>
 
-<div bind:this={sheet} class="why" popover="auto" tabindex="-1" role="dialog" aria-label={why.asked?.title ?? 'Reasons'} data-testid="reasons" ontoggle={toggled}>
+<div
+  bind:this={sheet}
+  class="why"
+  popover="auto"
+  tabindex="-1"
+  role="dialog"
+  aria-label={why.asked?.title ?? 'Reasons'}
+  data-testid="reasons"
+  ontoggle={toggled}
+>
   {#if why.asked !== null}
     {@const asked = why.asked}
     <header>
@@ -49,16 +58,23 @@
           <span class="after">{after(entry.at - asked.from)}</span>
           <div>
             <p>
-              {#if entry.Step !== null}<b class="step" data-tone={stepTone(entry.Step)} title={STEP_WORDS[entry.Step]}>{spaced(entry.Step)}</b>{/if}
+              {#if entry.Step !== null}<b class="step" data-tone={stepTone(entry.Step)} title={STEP_WORDS[entry.Step]}>
+                  {spaced(entry.Step)}
+                </b>{/if}
               {entry.Node === null || entry.Node === 'lab' ? '' : `${entry.Node}: `}{entry.Text}
             </p>
             {#if entry.Why.length > 0}
-              <ul>{#each entry.Why as reason, i (i)}<li>{reason}</li>{/each}</ul>
+              <ul>
+                {#each entry.Why as reason, i (i)}<li>{reason}</li>{/each}
+              </ul>
             {/if}
           </div>
         </li>
       {:else}
-        <li><span></span><p>The reachable nodes report no further details.</p></li>
+        <li>
+          <span></span>
+          <p>The reachable nodes report no further details.</p>
+        </li>
       {/each}
     </ol>
     {#if more !== undefined}<footer>{@render more(asked, close)}</footer>{/if}

@@ -28,7 +28,9 @@ export interface Drawing {
 
 /** What is drawn of a lane. */
 export const seen = (spans: readonly Span<string>[], { until }: Pick<Drawing, 'until'>): readonly Span<string>[] =>
-  until === Infinity ? spans : spans.filter((span) => span.from < until).map((span) => ({ ...span, to: Math.min(span.to, until) }));
+  until === Infinity
+    ? spans
+    : spans.filter((span) => span.from < until).map((span) => ({ ...span, to: Math.min(span.to, until) }));
 
 /** Whose lane it is: names of a group and its resources, or of a node. */
 export type About = readonly string[];
@@ -42,9 +44,18 @@ const EARLY_MS = 5;
  * What was told from one time to another, oldest first; of groups and resources only these, unless all are wanted. When it is too much,
  * what is told of others is left out first.
  */
-export function reasons(history: readonly Entry[], from: number, to: number, about: About | null, early = EARLY_MS): Entry[] {
-  const isWanted = (entry: Entry) => entry.Subject === null || entry.Subject.Kind === 'Node' || about === null || about.includes(entry.Subject.Name);
-  const told = history.filter((one) => one.at >= from - early && one.at <= to && one.Level !== 'Debug' && isWanted(one));
+export function reasons(
+  history: readonly Entry[],
+  from: number,
+  to: number,
+  about: About | null,
+  early = EARLY_MS,
+): Entry[] {
+  const isWanted = (entry: Entry) =>
+    entry.Subject === null || entry.Subject.Kind === 'Node' || about === null || about.includes(entry.Subject.Name);
+  const told = history.filter(
+    (one) => one.at >= from - early && one.at <= to && one.Level !== 'Debug' && isWanted(one),
+  );
   // States of single resources say least, unless they are the event itself.
   const telling = told.filter((one) => one.Change?.What !== 'State' || one.Why.length > 0 || one.EventId !== null);
   const all = (telling.length > 0 ? telling : told).toReversed();
@@ -54,7 +65,10 @@ export function reasons(history: readonly Entry[], from: number, to: number, abo
 }
 
 /** Things that explain themselves: events, decisions with their reasons, steps of an arbitration. */
-export const isTelling = (entry: Entry): boolean => entry.Level !== 'Debug' && entry.Step !== 'Said' && (entry.EventId !== null || entry.Why.length > 0 || entry.Step !== null);
+export const isTelling = (entry: Entry): boolean =>
+  entry.Level !== 'Debug' &&
+  entry.Step !== 'Said' &&
+  (entry.EventId !== null || entry.Why.length > 0 || entry.Step !== null);
 
 /** A dot on a lane; what lies too close together is one. */
 export interface Dot {
@@ -136,5 +150,7 @@ const COLOURS = 6;
 /** The colour of a node among others, as a variable and its fill. */
 export function colour(nodes: readonly string[], name: string | null): string {
   const place = name === null ? -1 : nodes.indexOf(name);
-  return place >= 0 && nodes.length <= COLOURS ? `--c: var(--n${place + 1}); --f: var(--n${place + 1}-fill)` : '--c: var(--none); --f: var(--none-fill)';
+  return place >= 0 && nodes.length <= COLOURS
+    ? `--c: var(--n${place + 1}); --f: var(--n${place + 1}-fill)`
+    : '--c: var(--none); --f: var(--none-fill)';
 }

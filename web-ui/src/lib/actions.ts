@@ -50,21 +50,27 @@ export const pauseNode = (node: string, drain: boolean): Action =>
 export const resumeNode = (node: string, failback: 'NoFailback' | 'Immediate' | 'Policy' = 'NoFailback'): Action =>
   action(
     failback === 'Immediate' ? 'Resume and fail back' : 'Resume',
-    failback === 'Immediate' ? `${node} takes groups again and gets back what was drained` : `${node} takes groups again`,
+    failback === 'Immediate'
+      ? `${node} takes groups again and gets back what was drained`
+      : `${node} takes groups again`,
     ['node resume', quoted(node), ...(failback === 'NoFailback' ? [] : ['--failback', failback])],
     post(`/nodes/${part(node)}/resume`, { Failback: failback }),
   );
 
 export const clearQuarantine = (node: string): Action =>
-  action('Clear quarantine', `${node} may join at once`, ['node start', quoted(node), '--clear-quarantine'], post(`/nodes/${part(node)}/clear-quarantine`, {}));
+  action(
+    'Clear quarantine',
+    `${node} may join at once`,
+    ['node start', quoted(node), '--clear-quarantine'],
+    post(`/nodes/${part(node)}/clear-quarantine`, {}),
+  );
 
 export const setNodeProperty = (node: string, name: string, value: unknown): Action =>
-  action(
-    'Set',
-    `Set ${name} of ${node}`,
-    ['node properties', quoted(node), assignment(name, value)],
-    { method: 'PATCH', path: `/nodes/${part(node)}`, body: { Properties: { [name]: value } } },
-  );
+  action('Set', `Set ${name} of ${node}`, ['node properties', quoted(node), assignment(name, value)], {
+    method: 'PATCH',
+    path: `/nodes/${part(node)}`,
+    body: { Properties: { [name]: value } },
+  });
 
 // ---- quorum
 
@@ -85,7 +91,12 @@ export const setQuorum = (model: Model, witness?: string): Action => {
   const [label, option] = MODELS[model];
   const words = ['quorum set', option, ...(witness === undefined ? [] : [quoted(witness)])];
   const body = witness === undefined ? { QuorumType: model } : { QuorumType: model, QuorumResource: witness };
-  const hint = witness === undefined ? 'The nodes alone vote' : model === 'DiskOnly' ? `${witness} alone votes: whoever owns it is the cluster` : `The nodes and ${witness} vote`;
+  const hint =
+    witness === undefined
+      ? 'The nodes alone vote'
+      : model === 'DiskOnly'
+        ? `${witness} alone votes: whoever owns it is the cluster`
+        : `The nodes and ${witness} vote`;
   return action(label, hint, words, { method: 'PUT', path: `/quorum?wait=${WITNESS_WAIT_S}`, body });
 };
 
@@ -104,7 +115,12 @@ export const onlineGroup = (group: string): Action =>
   action('Online', `Bring ${group} online`, ['group online', quoted(group)], post(`/groups/${part(group)}/online`, {}));
 
 export const offlineGroup = (group: string): Action =>
-  action('Offline', `Take ${group} offline and keep it so`, ['group offline', quoted(group)], post(`/groups/${part(group)}/offline`, {}));
+  action(
+    'Offline',
+    `Take ${group} offline and keep it so`,
+    ['group offline', quoted(group)],
+    post(`/groups/${part(group)}/offline`, {}),
+  );
 
 /** To `node`, or to the best one when none is given. */
 export const moveGroup = (group: string, node?: string): Action =>
@@ -116,83 +132,122 @@ export const moveGroup = (group: string, node?: string): Action =>
   );
 
 export const setGroupProperty = (group: string, name: string, value: unknown): Action =>
-  action(
-    'Set',
-    `Set ${name} of ${group}`,
-    ['group set', quoted(group), assignment(name, value)],
-    { method: 'PATCH', path: `/groups/${part(group)}`, body: { Properties: { [name]: value } } },
-  );
+  action('Set', `Set ${name} of ${group}`, ['group set', quoted(group), assignment(name, value)], {
+    method: 'PATCH',
+    path: `/groups/${part(group)}`,
+    body: { Properties: { [name]: value } },
+  });
 
 // ---- resources
 
 export const onlineResource = (resource: string): Action =>
-  action('Online', `Bring ${resource} and what it needs online`, ['resource online', quoted(resource)], post(`/resources/${part(resource)}/online`, {}));
+  action(
+    'Online',
+    `Bring ${resource} and what it needs online`,
+    ['resource online', quoted(resource)],
+    post(`/resources/${part(resource)}/online`, {}),
+  );
 
 export const offlineResource = (resource: string): Action =>
-  action('Offline', `Take ${resource} and what needs it offline`, ['resource offline', quoted(resource)], post(`/resources/${part(resource)}/offline`, {}));
+  action(
+    'Offline',
+    `Take ${resource} and what needs it offline`,
+    ['resource offline', quoted(resource)],
+    post(`/resources/${part(resource)}/offline`, {}),
+  );
 
 export const failResource = (resource: string): Action =>
-  action('Fail', `Report ${resource} as failed and see what policy does`, ['resource fail', quoted(resource)], post(`/resources/${part(resource)}/fail`, {}));
+  action(
+    'Fail',
+    `Report ${resource} as failed and see what policy does`,
+    ['resource fail', quoted(resource)],
+    post(`/resources/${part(resource)}/fail`, {}),
+  );
 
 export const restartResource = (resource: string): Action =>
   action(
     'Restart',
     `Take ${resource} offline, then bring it online`,
     ['resource restart', quoted(resource)],
-    { ...post(`/resources/${part(resource)}/offline?wait=${RESTART_WAIT_S}`, {}), timeoutMs: (RESTART_WAIT_S + 5) * 1000 },
+    {
+      ...post(`/resources/${part(resource)}/offline?wait=${RESTART_WAIT_S}`, {}),
+      timeoutMs: (RESTART_WAIT_S + 5) * 1000,
+    },
     post(`/resources/${part(resource)}/online`, {}),
   );
 
 export const setResourceProperty = (resource: string, name: string, value: unknown): Action =>
-  action(
-    'Set',
-    `Set ${name} of ${resource}`,
-    ['resource set', quoted(resource), assignment(name, value)],
-    { method: 'PATCH', path: `/resources/${part(resource)}`, body: { Properties: { [name]: value } } },
-  );
+  action('Set', `Set ${name} of ${resource}`, ['resource set', quoted(resource), assignment(name, value)], {
+    method: 'PATCH',
+    path: `/resources/${part(resource)}`,
+    body: { Properties: { [name]: value } },
+  });
 
 export const setResourceParameter = (resource: string, name: string, value: unknown): Action =>
-  action(
-    'Set',
-    `Set ${name} of ${resource}`,
-    ['resource params', quoted(resource), assignment(name, value)],
-    { method: 'PATCH', path: `/resources/${part(resource)}/parameters`, body: { [name]: value } },
-  );
+  action('Set', `Set ${name} of ${resource}`, ['resource params', quoted(resource), assignment(name, value)], {
+    method: 'PATCH',
+    path: `/resources/${part(resource)}/parameters`,
+    body: { [name]: value },
+  });
 
 export const setTypeProperty = (type: string, name: string, value: unknown): Action =>
-  action(
-    'Set',
-    `Set ${name} of ${type}`,
-    ['restype properties', quoted(type), assignment(name, value)],
-    { method: 'PATCH', path: `/resource-types/${part(type)}`, body: { Properties: { [name]: value } } },
-  );
+  action('Set', `Set ${name} of ${type}`, ['restype properties', quoted(type), assignment(name, value)], {
+    method: 'PATCH',
+    path: `/resource-types/${part(type)}`,
+    body: { Properties: { [name]: value } },
+  });
 
 // ---- the lab
 
 export const killNode = (node: string): Action =>
-  action('Kill', `End all processes of ${node} at once, as a power cut would`, ['lab kill', quoted(node)], post(`/lab/nodes/${part(node)}/kill`));
+  action(
+    'Kill',
+    `End all processes of ${node} at once, as a power cut would`,
+    ['lab kill', quoted(node)],
+    post(`/lab/nodes/${part(node)}/kill`),
+  );
 
 /** At the same moment: after the loss of one, the others would give up its vote and survive the next. */
 export const killNodes = (nodes: readonly string[]): Action => ({
-  ...action('Kill', `End all processes of ${nodes.join(' and ')} at the same moment`, ['lab kill', ...nodes.map(quoted)], ...nodes.map((node) => post(`/lab/nodes/${part(node)}/kill`))),
+  ...action(
+    'Kill',
+    `End all processes of ${nodes.join(' and ')} at the same moment`,
+    ['lab kill', ...nodes.map(quoted)],
+    ...nodes.map((node) => post(`/lab/nodes/${part(node)}/kill`)),
+  ),
   isAtOnce: true,
 });
 
 export const freezeNode = (node: string): Action =>
-  action('Freeze', `Stop the clock of all processes of ${node}`, ['lab pause', quoted(node)], post(`/lab/nodes/${part(node)}/pause`));
+  action(
+    'Freeze',
+    `Stop the clock of all processes of ${node}`,
+    ['lab pause', quoted(node)],
+    post(`/lab/nodes/${part(node)}/pause`),
+  );
 
 export const thawNode = (node: string): Action =>
-  action('Thaw', `Let the processes of ${node} run on`, ['lab continue', quoted(node)], post(`/lab/nodes/${part(node)}/continue`));
+  action(
+    'Thaw',
+    `Let the processes of ${node} run on`,
+    ['lab continue', quoted(node)],
+    post(`/lab/nodes/${part(node)}/continue`),
+  );
 
 /** How long the start of a node may take, in milliseconds: joining waits for a quorum. */
 const START_TIMEOUT_MS = 80_000;
 
 /** Starts a node whose store is damaged or lost with what the others have. */
 export const rebuildNode = (node: string): Action =>
-  action('Rebuild', `Rebuild ${node} from the other nodes; its old store is set aside`, ['lab start', quoted(node), '--rebuild'], {
-    ...post(`/lab/nodes/${part(node)}/start`, { Rebuild: true }),
-    timeoutMs: START_TIMEOUT_MS,
-  });
+  action(
+    'Rebuild',
+    `Rebuild ${node} from the other nodes; its old store is set aside`,
+    ['lab start', quoted(node), '--rebuild'],
+    {
+      ...post(`/lab/nodes/${part(node)}/start`, { Rebuild: true }),
+      timeoutMs: START_TIMEOUT_MS,
+    },
+  );
 
 export const startNode = (node: string): Action =>
   action('Start', `Start ${node} again`, ['lab start', quoted(node)], post(`/lab/nodes/${part(node)}/start`));

@@ -54,7 +54,10 @@ export class Axis {
     const piece = this.pieces.findLast((one) => !one.isFold && one.from <= zero && one.to > zero);
     if (piece === undefined) return [];
     const room = ((piece.right - this.x(zero)) * width) / LABEL;
-    const step = [100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000, 300_000, 600_000].find((one) => (piece.to - zero) / one <= room) ?? 3_600_000;
+    const step =
+      [100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000, 300_000, 600_000].find(
+        (one) => (piece.to - zero) / one <= room,
+      ) ?? 3_600_000;
     const count = Math.max(0, Math.floor((piece.to - zero) / step) - 1);
     return Array.from({ length: count }, (_, i) => ({ ms: (i + 1) * step, x: this.x(zero + (i + 1) * step) }));
   }
@@ -71,7 +74,8 @@ export function axis(moments: readonly number[], from: number, now: number, isOp
   const shown = busy.slice(-MOST).map((one) => ({ from: one.from - BEFORE_MS, to: one.to + AFTER_MS }));
   const begin = busy.length > MOST ? (shown[0]?.from ?? from) : from;
   const last = shown.at(-1);
-  if (last !== undefined && (isOpen || now <= last.to)) last.to = last.from + (ROOM_MS.find((room) => room >= now - last.from) ?? now - last.from);
+  if (last !== undefined && (isOpen || now <= last.to))
+    last.to = last.from + (ROOM_MS.find((room) => room >= now - last.from) ?? now - last.from);
 
   const pieces: Omit<Piece, 'left' | 'right'>[] = [];
   let end = begin;
@@ -83,7 +87,8 @@ export function axis(moments: readonly number[], from: number, now: number, isOp
   if (end < now) pieces.push({ from: end, to: now, isFold: pieces.length > 0 });
 
   // The newest incident gets the most room: it is the one that is talked about.
-  const weight = (piece: (typeof pieces)[number], i: number) => (piece.isFold ? 0 : Math.sqrt(piece.to - piece.from) * (i >= pieces.length - 2 ? 2 : 1));
+  const weight = (piece: (typeof pieces)[number], i: number) =>
+    piece.isFold ? 0 : Math.sqrt(piece.to - piece.from) * (i >= pieces.length - 2 ? 2 : 1);
   const folds = pieces.filter((piece) => piece.isFold).length * FOLD;
   const whole = pieces.reduce((sum, piece, i) => sum + weight(piece, i), 0) || 1;
   let left = 0;

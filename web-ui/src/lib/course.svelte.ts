@@ -16,7 +16,11 @@ const EARLY_MS = 2500;
 class CourseOfThings implements Drawing {
   #groups = $derived(new Map(den.resources.map((one) => [one.Name, one.OwnerGroup])));
   causes = $derived(causes(den.history, (resource) => this.#groups.get(resource) ?? resource));
-  incidents = $derived<Incident[]>(den.lanes === null ? [] : incidents(den.lanes, this.causes, den.simulated === null && den.lookingAt === null ? Infinity : den.shownAt));
+  incidents = $derived<Incident[]>(
+    den.lanes === null
+      ? []
+      : incidents(den.lanes, this.causes, den.simulated === null && den.lookingAt === null ? Infinity : den.shownAt),
+  );
   marks = $derived<Mark[]>(marks(this.causes));
   /** How far time is drawn. */
   end = $derived(den.simulated === null ? den.now : Math.max(den.simulated.end, den.simulated.beside?.lanes.to ?? 0));
@@ -28,9 +32,12 @@ class CourseOfThings implements Drawing {
     const lanes = den.lanes;
     if (lanes === null) return axis([], 0, 1, false);
     const all = [lanes, ...(den.simulated?.beside == null ? [] : [den.simulated.beside.lanes])];
-    const turns = all.flatMap((one) => [...one.nodes, ...one.groups]).flatMap((lane) => lane.spans.slice(1).map((span) => span.from));
+    const turns = all
+      .flatMap((one) => [...one.nodes, ...one.groups])
+      .flatMap((lane) => lane.spans.slice(1).map((span) => span.from));
     const moments = [...this.causes.map((cause) => cause.at), ...turns];
-    const isOpen = den.simulated === null && (this.incidents[0]?.isOpen === true || den.now - Math.max(0, ...moments) < FRESH_MS);
+    const isOpen =
+      den.simulated === null && (this.incidents[0]?.isOpen === true || den.now - Math.max(0, ...moments) < FRESH_MS);
     return axis(moments, begun(all), this.end, isOpen);
   });
 
@@ -40,14 +47,25 @@ class CourseOfThings implements Drawing {
 
   #nodeLanes = $derived(new Map((den.lanes?.nodes ?? []).map((lane) => [lane.name, lane])));
   #groupLanes = $derived(new Map((den.lanes?.groups ?? []).map((lane) => [lane.name, lane])));
-  together = $derived.by<Together | null>(() => (den.newest === null || den.lanes === null ? null : together(den.newest, den.history, den.lanes)));
+  together = $derived.by<Together | null>(() =>
+    den.newest === null || den.lanes === null ? null : together(den.newest, den.history, den.lanes),
+  );
 
   /** The course that this one is compared with, on the same axis. */
   beside = $derived.by(() => {
     const other = den.simulated?.beside ?? null;
     if (other === null) return null;
     const { axis, end, until, isKnown, marks } = this;
-    const on: Drawing = { axis, end, until, isKnown, marks, known: other.lanes.to, history: this.#told(other.history), colour: (name) => this.colour(name) };
+    const on: Drawing = {
+      axis,
+      end,
+      until,
+      isKnown,
+      marks,
+      known: other.lanes.to,
+      history: this.#told(other.history),
+      colour: (name) => this.colour(name),
+    };
     return { on, lanes: other.lanes, together: together(other.last, other.history, other.lanes) };
   });
 
@@ -72,7 +90,8 @@ class CourseOfThings implements Drawing {
   moved = $derived.by<ReadonlySet<string>>(() => {
     const last = this.incidents[0];
     if (last === undefined) return new Set();
-    const isTouched = (lane: Lane<GroupLook>) => lane.spans.length > 1 && gaps(lane.spans).some((gap) => gap.from >= last.from - EARLY_MS);
+    const isTouched = (lane: Lane<GroupLook>) =>
+      lane.spans.length > 1 && gaps(lane.spans).some((gap) => gap.from >= last.from - EARLY_MS);
     return new Set((den.lanes?.groups ?? []).filter(isTouched).map((lane) => lane.name));
   });
 
@@ -104,7 +123,11 @@ class CourseOfThings implements Drawing {
 /** When there was something first: before that, no room is taken. */
 function begun(all: readonly Lanes[]): number {
   const from = Math.min(...all.map((one) => one.from));
-  const first = Math.min(...all.flatMap((one) => one.nodes).map((lane) => lane.spans.find((span) => span.look !== 'before')?.from ?? Infinity));
+  const first = Math.min(
+    ...all
+      .flatMap((one) => one.nodes)
+      .map((lane) => lane.spans.find((span) => span.look !== 'before')?.from ?? Infinity),
+  );
   return Number.isFinite(first) ? Math.max(from, first) : from;
 }
 

@@ -77,13 +77,19 @@ class Den {
 
   past = $derived<Moment | null>(this.lookingAt === null ? null : momentAt(this.moments, this.lookingAt));
   /** The picture on the page: the newest, or the one looked back to. */
-  picture = $derived<Snapshot | null>(this.simulated !== null ? this.simulated.picture : (this.past?.snapshot ?? this.live));
+  picture = $derived<Snapshot | null>(
+    this.simulated !== null ? this.simulated.picture : (this.past?.snapshot ?? this.live),
+  );
   /** The moment that the page shows. */
   shownAt = $derived(this.simulated?.at ?? this.lookingAt ?? this.now);
   /** All that is known to have happened or, of a simulation, to come; newest first. */
   history = $derived<readonly Entry[]>(this.simulated?.history ?? this.#told);
   /** What was told up to the moment that is shown. */
-  entries = $derived<readonly Entry[]>(this.simulated === null && this.lookingAt === null ? this.#told : this.history.filter((one) => one.at <= this.shownAt));
+  entries = $derived<readonly Entry[]>(
+    this.simulated === null && this.lookingAt === null
+      ? this.#told
+      : this.history.filter((one) => one.at <= this.shownAt),
+  );
   /** The picture from which one goes back: the end of what is known. */
   newest = $derived<Snapshot | null>(this.simulated?.last ?? this.live);
   /** What ran where and when. */
@@ -93,7 +99,12 @@ class Den {
     const to = this.simulated?.end ?? Math.max(this.#arrivedAt(), this.history[0]?.at ?? 0);
     // Steps of arbitrations reach further back than the events that tell what ran.
     const oldest = this.history.findLast((one) => one.Step === null)?.at ?? to;
-    return lanes(newest, this.history, this.simulated?.began ?? Math.max(to - SIGHT_MS, Math.min(oldest, to - 60_000)), to);
+    return lanes(
+      newest,
+      this.history,
+      this.simulated?.began ?? Math.max(to - SIGHT_MS, Math.min(oldest, to - 60_000)),
+      to,
+    );
   });
   cluster = $derived<Cluster | null>(this.picture?.Cluster ?? null);
   groups = $derived<Group[]>(this.picture?.Groups ?? []);
@@ -103,17 +114,33 @@ class Den {
     const told = this.picture?.Quorum ?? null;
     if (told === null) return null;
     const isPresent = this.simulated === null && this.past === null;
-    const heard = !isPresent || told.Quorate !== false ? told : aged(told, this.now - this.#arrivedAt(), this.cluster?.DetectionMs ?? 1000);
-    return without(heard, (this.lab?.Nodes ?? []).filter((one) => one.Process !== 'running').map((one) => one.Name));
+    const heard =
+      !isPresent || told.Quorate !== false
+        ? told
+        : aged(told, this.now - this.#arrivedAt(), this.cluster?.DetectionMs ?? 1000);
+    return without(
+      heard,
+      (this.lab?.Nodes ?? []).filter((one) => one.Process !== 'running').map((one) => one.Name),
+    );
   });
-  lab = $derived<Lab | null>(this.simulated !== null ? (this.simulated.picture?.Lab ?? null) : this.past === null ? this.#lab : this.past.snapshot.Lab);
+  lab = $derived<Lab | null>(
+    this.simulated !== null
+      ? (this.simulated.picture?.Lab ?? null)
+      : this.past === null
+        ? this.#lab
+        : this.past.snapshot.Lab,
+  );
   /** The cluster's nodes, and those only the lab knows of. */
   nodes = $derived<ClusterNode[]>(withLabNodes(this.picture?.Nodes ?? [], this.lab));
   /** The picture may not be what is: no connection, or a node without quorum answered. */
-  stale = $derived(this.simulated === null && this.past === null && (this.connection.kind !== 'live' || this.cluster?.Stale === true));
+  stale = $derived(
+    this.simulated === null && this.past === null && (this.connection.kind !== 'live' || this.cluster?.Stale === true),
+  );
   /** Nobody has answered for longer than a hiccup, or the lab says that no node runs. */
   isSilent = $derived(
-    this.past === null && ((this.simulated === null && this.connection.kind !== 'live' && this.connection.attempt > 1) || noneRuns(this.lab)),
+    this.past === null &&
+      ((this.simulated === null && this.connection.kind !== 'live' && this.connection.attempt > 1) ||
+        noneRuns(this.lab)),
   );
   quorumLost = $derived(this.cluster !== null && (this.cluster.Quorate === false || this.cluster.Stale === true));
   /** Buttons act on the present only. */
@@ -181,7 +208,9 @@ class Den {
     this.#ahead = at - Date.now();
     const before = this.live;
     // Another node knows what the one before could not hear.
-    const isOther = before?.Cluster.AnsweredBy !== snapshot.Cluster.AnsweredBy || before?.Cluster.Quorate !== snapshot.Cluster.Quorate;
+    const isOther =
+      before?.Cluster.AnsweredBy !== snapshot.Cluster.AnsweredBy ||
+      before?.Cluster.Quorate !== snapshot.Cluster.Quorate;
     const hasNewHost = before?.Quorum?.Witness?.HostNode !== snapshot.Quorum?.Witness?.HostNode;
     if (before !== null && (isOther || hasNewHost)) void this.#fetchHistory();
     this.#labIsTold = snapshot.Lab !== null;
@@ -250,7 +279,10 @@ function noneRuns(lab: Lab | null): boolean {
 function withLabNodes(nodes: ClusterNode[], lab: Lab | null): ClusterNode[] {
   const known = new Set(nodes.map((one) => one.Name));
   const others = (lab?.Nodes ?? []).filter((one) => !known.has(one.Name));
-  const all = [...nodes, ...others.map((one): ClusterNode => ({ Name: one.Name, State: 'Down', ProcessId: one.ProcessId ?? null }))];
+  const all = [
+    ...nodes,
+    ...others.map((one): ClusterNode => ({ Name: one.Name, State: 'Down', ProcessId: one.ProcessId ?? null })),
+  ];
   return all.sort((a, b) => a.Name.localeCompare(b.Name, undefined, { numeric: true }));
 }
 

@@ -96,7 +96,10 @@ class Desk {
       toast.title = 'Refused';
       toast.code = error.code === null ? error.symbol : `${error.symbol} (${error.code})`;
       toast.text = error.message;
-      toast.facts = Object.entries(error.facts).map(([name, value]) => [name, typeof value === 'string' ? value : JSON.stringify(value)]);
+      toast.facts = Object.entries(error.facts).map(([name, value]) => [
+        name,
+        typeof value === 'string' ? value : JSON.stringify(value),
+      ]);
     } else if (error instanceof Unreachable) {
       toast.title = 'No answer';
       toast.text = error.message;

@@ -67,12 +67,15 @@ export function filtered(entries: readonly Entry[], filter: Filter): Entry[] {
 /** The notice names this object as its subject, or is a local one of this node. */
 export function isAbout(notice: Notice, subject: { Kind: Kind; Name: string }): boolean {
   const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
-  if (notice.Subject !== null && notice.Subject.Kind === subject.Kind && same(notice.Subject.Name, subject.Name)) return true;
+  if (notice.Subject !== null && notice.Subject.Kind === subject.Kind && same(notice.Subject.Name, subject.Name))
+    return true;
   return subject.Kind === 'Node' && notice.Node !== null && same(notice.Node, subject.Name);
 }
 
 function haystack(one: Entry): string {
-  return [one.Text, one.Component, one.EventId ?? '', one.Subject?.Name ?? '', one.Node ?? '', one.Level].join(' ').toLowerCase();
+  return [one.Text, one.Component, one.EventId ?? '', one.Subject?.Name ?? '', one.Node ?? '', one.Level]
+    .join(' ')
+    .toLowerCase();
 }
 
 /** By time; within one time by the place in the log, so that causes stand below their effects. */

@@ -32,7 +32,12 @@ const EARLY_MS = 2500;
 const UNNOTICED_MS = 50;
 
 /** `incident`: the one that is talked about. `until`: the moment that is shown. */
-export function fates(groups: readonly Group[], lanes: readonly Lane<GroupLook>[], incident: Incident | undefined, until: number): Fate[] {
+export function fates(
+  groups: readonly Group[],
+  lanes: readonly Lane<GroupLook>[],
+  incident: Incident | undefined,
+  until: number,
+): Fate[] {
   const byName = new Map(lanes.map((lane) => [lane.name, lane]));
   const since = incident?.from ?? Infinity;
   const failed: Member[] = [];
@@ -43,24 +48,54 @@ export function fates(groups: readonly Group[], lanes: readonly Lane<GroupLook>[
     const lane = byName.get(group.Name) ?? { name: group.Name, spans: [] };
     const away = gaps(lane.spans, until).filter((gap) => gap.from >= since - EARLY_MS);
     const [first, last] = [away[0], away.at(-1)];
-    const member: Member = { name: group.Name, lane, gone: first?.from ?? null, back: last?.to ?? 0, isOpen: last?.isOpen === true };
-    const [before, now] = [at(lane, since - EARLY_MS)?.owner ?? group.OwnerNode, at(lane, until)?.owner ?? group.OwnerNode];
+    const member: Member = {
+      name: group.Name,
+      lane,
+      gone: first?.from ?? null,
+      back: last?.to ?? 0,
+      isOpen: last?.isOpen === true,
+    };
+    const [before, now] = [
+      at(lane, since - EARLY_MS)?.owner ?? group.OwnerNode,
+      at(lane, until)?.owner ?? group.OwnerNode,
+    ];
     if (group.State === 'Failed') failed.push(member);
-    else if (before === now && (last === undefined || (!last.isOpen && last.to - last.from < UNNOTICED_MS))) others.push(member);
+    else if (before === now && (last === undefined || (!last.isOpen && last.to - last.from < UNNOTICED_MS)))
+      others.push(member);
     // Who is still away is on its way, though nobody has decided where to.
     else if (before === now && !member.isOpen) restarted.push(member);
     else if (moved.has(before)) moved.get(before)?.push(member);
     else moved.set(before, [member]);
   }
   const told: Fate[] = [];
-  if (failed.length > 0) told.push({ key: 'failed', title: failed.length === 1 ? (failed[0]?.name ?? '') : `${count(failed.length)} groups`, state: 'Failed', note: 'policy has given up', isBad: true, members: failed });
-  if (moved.size > 0) told.push(away('moved', [...moved.values()].flat(), (all) => `${count(all)} from ${places([...moved.keys()])}`));
+  if (failed.length > 0)
+    told.push({
+      key: 'failed',
+      title: failed.length === 1 ? (failed[0]?.name ?? '') : `${count(failed.length)} groups`,
+      state: 'Failed',
+      note: 'policy has given up',
+      isBad: true,
+      members: failed,
+    });
+  if (moved.size > 0)
+    told.push(away('moved', [...moved.values()].flat(), (all) => `${count(all)} from ${places([...moved.keys()])}`));
   if (restarted.length > 0) told.push(away('restarted', restarted, (all) => `${count(all)} restarted`));
   if (others.length > 0) {
-    const off = groups.filter((group) => group.State === 'Offline' && others.some((one) => one.name === group.Name)).length;
+    const off = groups.filter(
+      (group) => group.State === 'Offline' && others.some((one) => one.name === group.Name),
+    ).length;
     const online = others.length - off;
-    const note = [online > 0 ? `${count(online)} online` : '', off > 0 ? `${count(off)} offline` : ''].filter(Boolean).join(', ');
-    told.push({ key: 'others', title: told.length === 0 ? `${count(others.length)} groups` : `${count(others.length)} others`, state: 'As before', note, isBad: false, members: others });
+    const note = [online > 0 ? `${count(online)} online` : '', off > 0 ? `${count(off)} offline` : '']
+      .filter(Boolean)
+      .join(', ');
+    told.push({
+      key: 'others',
+      title: told.length === 0 ? `${count(others.length)} groups` : `${count(others.length)} others`,
+      state: 'As before',
+      note,
+      isBad: false,
+      members: others,
+    });
   }
   return told;
 }
@@ -71,7 +106,14 @@ const count = (number: number) => number.toLocaleString('en');
 function away(key: string, all: readonly Member[], title: (count: number) => string): Fate {
   const members = [...all].sort((a, b) => Number(a.isOpen) - Number(b.isOpen) || a.back - b.back);
   const open = members.filter((one) => one.isOpen).length;
-  return { key, title: title(members.length), state: open > 0 ? `${count(open)} away` : 'Online', note: lengths(members), isBad: open > 0, members };
+  return {
+    key,
+    title: title(members.length),
+    state: open > 0 ? `${count(open)} away` : 'Online',
+    note: lengths(members),
+    isBad: open > 0,
+    members,
+  };
 }
 
 /** `n41 to n48` when they follow each other; otherwise names, or how many. */

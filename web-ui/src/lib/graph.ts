@@ -34,7 +34,10 @@ export function arranged(resources: readonly Pick<Resource, 'Name' | 'DependsOn'
   graph.setDefaultEdgeLabel(() => ({}));
   const names = new Set(resources.map((one) => one.Name));
   for (const one of resources) {
-    const width = Math.min(BOX.maxWidth, Math.max(BOX.minWidth, Math.round(one.Name.length * BOX.letter + BOX.padding)));
+    const width = Math.min(
+      BOX.maxWidth,
+      Math.max(BOX.minWidth, Math.round(one.Name.length * BOX.letter + BOX.padding)),
+    );
     graph.setNode(one.Name, { width, height: BOX.height });
   }
   for (const one of resources) {

@@ -40,7 +40,17 @@ export interface Mark {
 
 /** Which cause gives an incident its name: the first in this list. */
 const RANK: readonly Kind[] = ['died', 'frozen', 'cut', 'quorum', 'stopped', 'failed', 'drained', 'back', 'moved'];
-export const ICONS: Record<Kind, string> = { quorum: 'pause', died: 'bolt', frozen: 'snow', cut: 'plug', stopped: 'stop', failed: 'retry', drained: 'drain', moved: 'arrow', back: 'play' };
+export const ICONS: Record<Kind, string> = {
+  quorum: 'pause',
+  died: 'bolt',
+  frozen: 'snow',
+  cut: 'plug',
+  stopped: 'stop',
+  failed: 'retry',
+  drained: 'drain',
+  moved: 'arrow',
+  back: 'play',
+};
 /** So soon after an incident another cause belongs to it, in milliseconds. */
 const JOIN_MS = 2500;
 /** A node that was killed so long ago is not missed on top of it, in milliseconds. */
@@ -75,20 +85,25 @@ export function causes(history: readonly Entry[], groupOf: (resource: string) =>
     else if (what === 'Pause' && to === 'Paused') add('drained');
     else if (what === 'Owner') add('moved');
     else if (entry.EventId === 1069) add('failed', groupOf(name));
-    else if (entry.Node === LAB && entry.Subject === null && entry.Change === null && !isQuiet(entry.Text)) add('cut', entry.Text.replace(/^Lab: /, ''));
+    else if (entry.Node === LAB && entry.Subject === null && entry.Change === null && !isQuiet(entry.Text))
+      add('cut', entry.Text.replace(/^Lab: /, ''));
   }
   return found;
 }
 
 export function incidents(lanes: Lanes, all: readonly Cause[], until = Infinity): Incident[] {
   // A group without resources goes unnoticed, and so does one that is placed before it has ever run.
-  const outages = lanes.groups.flatMap((lane) => (lane.isEmpty === true ? [] : gaps(lane.spans, until).map((gap) => ({ ...gap, group: lane.name }))));
+  const outages = lanes.groups.flatMap((lane) =>
+    lane.isEmpty === true ? [] : gaps(lane.spans, until).map((gap) => ({ ...gap, group: lane.name })),
+  );
   const groups = new Map(lanes.groups.map((lane) => [lane.name, lane]));
-  const isPlaced = ({ kind, name, at: time }: Cause) => kind === 'moved' && (groups.get(name)?.isEmpty === true || at(groups.get(name), time - 1)?.look === 'before');
+  const isPlaced = ({ kind, name, at: time }: Cause) =>
+    kind === 'moved' && (groups.get(name)?.isEmpty === true || at(groups.get(name), time - 1)?.look === 'before');
   const list: { from: number; until: number; causes: Cause[]; outages: (Gap & { group: string })[] }[] = [];
   for (const cause of all.filter((one) => one.at <= until && !isPlaced(one))) {
     let open = list.at(-1);
-    if (open === undefined || cause.at > open.until + JOIN_MS) list.push((open = { from: cause.at, until: cause.at, causes: [], outages: [] }));
+    if (open === undefined || cause.at > open.until + JOIN_MS)
+      list.push((open = { from: cause.at, until: cause.at, causes: [], outages: [] }));
     open.causes.push(cause);
     open.until = Math.max(open.until, cause.at);
     for (const gap of outages) {
@@ -100,12 +115,18 @@ export function incidents(lanes: Lanes, all: readonly Cause[], until = Infinity)
   return list.map((one) => told(one, lanes, until)).reverse();
 }
 
-function told(one: { from: number; until: number; causes: Cause[]; outages: (Gap & { group: string })[] }, lanes: Lanes, until: number): Incident {
+function told(
+  one: { from: number; until: number; causes: Cause[]; outages: (Gap & { group: string })[] },
+  lanes: Lanes,
+  until: number,
+): Incident {
   const kind = RANK.find((rank) => one.causes.some((cause) => cause.kind === rank)) ?? 'moved';
   const names = [...new Set(one.causes.filter((cause) => cause.kind === kind).map((cause) => cause.name))];
   const who = listed(names, ['failed', 'moved'].includes(kind) ? 'groups' : 'nodes');
   const end = Math.min(one.until, lanes.to, until);
-  const moved = lanes.groups.filter((lane) => !lane.isEmpty && at(lane, one.from - 1)?.owner !== at(lane, end)?.owner).map((lane) => lane.name);
+  const moved = lanes.groups
+    .filter((lane) => !lane.isEmpty && at(lane, one.from - 1)?.owner !== at(lane, end)?.owner)
+    .map((lane) => lane.name);
   const open = new Set(one.outages.filter((gap) => gap.isOpen).map((gap) => gap.group));
   const longest = Math.max(0, ...one.outages.map((gap) => gap.to - gap.from));
   const titles: Record<Kind, string> = {
@@ -120,12 +141,49 @@ function told(one: { from: number; until: number; causes: Cause[]; outages: (Gap
     back: `${who} came back`,
   };
   const followed: string[] = [];
-  if (kind !== 'quorum' && one.causes.some((cause) => cause.kind === 'quorum') && one.outages.length > 0) followed.push('quorum was lost');
+  if (kind !== 'quorum' && one.causes.some((cause) => cause.kind === 'quorum') && one.outages.length > 0)
+    followed.push('quorum was lost');
   if (moved.length > 0 && kind !== 'moved') followed.push(`${listed(moved)} moved`);
-  else if (kind === 'moved') followed.push(`to ${listed([...new Set(moved.map((name) => at(lanes.groups.find((lane) => lane.name === name), end)?.owner ?? '?'))])}`);
-  else if (kind === 'failed' && open.size === 0) followed.push(`it was started again on ${at(lanes.groups.find((lane) => lane.name === names[0]), end)?.owner ?? 'its node'}`);
-  const away = open.size > 0 ? `${open.size} away` : longest === 0 ? '' : `away ${span(longest)}${one.outages.length > 1 ? ' at most' : ''}`;
-  return { key: `${one.from}`, from: one.from, until: one.until, kind, title: titles[kind], text: followed.join(', '), away, isOpen: open.size > 0, causes: one.causes };
+  else if (kind === 'moved')
+    followed.push(
+      `to ${listed([
+        ...new Set(
+          moved.map(
+            (name) =>
+              at(
+                lanes.groups.find((lane) => lane.name === name),
+                end,
+              )?.owner ?? '?',
+          ),
+        ),
+      ])}`,
+    );
+  else if (kind === 'failed' && open.size === 0)
+    followed.push(
+      `it was started again on ${
+        at(
+          lanes.groups.find((lane) => lane.name === names[0]),
+          end,
+        )?.owner ?? 'its node'
+      }`,
+    );
+  const away =
+    open.size > 0
+      ? `${open.size} away`
+      : longest === 0
+        ? ''
+        : `away ${span(longest)}${one.outages.length > 1 ? ' at most' : ''}`;
+  return {
+    key: `${one.from}`,
+    from: one.from,
+    until: one.until,
+    kind,
+    title: titles[kind],
+    text: followed.join(', '),
+    away,
+    isOpen: open.size > 0,
+    causes: one.causes,
+  };
 }
 
 /** `Web and Files`; more than three are counted. */
@@ -134,13 +192,22 @@ export function listed(names: readonly string[], what = 'groups'): string {
   return names.length < 2 ? (names[0] ?? '') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-const MARKS: Partial<Record<Kind, [string, boolean]>> = { died: ['died', false], frozen: ['froze', false], failed: ['failed', false], back: ['back', true], stopped: ['stopped', false], quorum: ['lost quorum', true], drained: ['paused', true] };
+const MARKS: Partial<Record<Kind, [string, boolean]>> = {
+  died: ['died', false],
+  frozen: ['froze', false],
+  failed: ['failed', false],
+  back: ['back', true],
+  stopped: ['stopped', false],
+  quorum: ['lost quorum', true],
+  drained: ['paused', true],
+};
 
 /** The lines through the lanes. */
 export function marks(all: readonly Cause[]): Mark[] {
   return all.flatMap((cause): Mark[] => {
     const [word, isQuiet] = MARKS[cause.kind] ?? [];
-    if (cause.kind === 'cut') return [{ at: cause.at, text: cause.name.length > 26 ? 'lab' : cause.name, isQuiet: false }];
+    if (cause.kind === 'cut')
+      return [{ at: cause.at, text: cause.name.length > 26 ? 'lab' : cause.name, isQuiet: false }];
     return word === undefined ? [] : [{ at: cause.at, text: `${cause.name} ${word}`, isQuiet: isQuiet ?? false }];
   });
 }

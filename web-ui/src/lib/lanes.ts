@@ -110,7 +110,8 @@ class Facts {
     const states = group.Resources.map((name) => this.state.get(name) ?? 'Offline');
     const isWanted = Number(group.PersistentState ?? 1) === 1;
     // What the cluster believes of a node that is gone is not what runs.
-    const isServed = this.runs(owner) && this.member.get(owner) !== false && this.quorate.get(owner) !== false && !this.isLost;
+    const isServed =
+      this.runs(owner) && this.member.get(owner) !== false && this.quorate.get(owner) !== false && !this.isLost;
     if (states.every((state) => state === 'Offline') && states.length > 0) return isWanted ? 'away' : 'off';
     if (!isServed) return 'away';
     if (states.every((state) => state === 'Online')) return 'online';
@@ -129,7 +130,8 @@ export function lanes(newest: Snapshot, history: readonly Entry[], from: number,
   // What has just begun lasts: a gap without length would not be drawn.
   const to = Math.max(until, (changes[0]?.at ?? from) + 1);
   const facts = new Facts(newest);
-  const isLast = (one: Entry) => one.Change?.What === 'Quorum' && one.Change.To === 'Lost' && one.Node === newest.Cluster.AnsweredBy;
+  const isLast = (one: Entry) =>
+    one.Change?.What === 'Quorum' && one.Change.To === 'Lost' && one.Node === newest.Cluster.AnsweredBy;
   const lostAt = newest.Cluster.Quorate === false ? (changes.find(isLast)?.at ?? from) : Infinity;
   for (const one of changes) facts.turn(one, true);
 
@@ -169,7 +171,10 @@ export function lanes(newest: Snapshot, history: readonly Entry[], from: number,
     if (last !== undefined) last.to = Math.max(to, last.from);
     // What comes up for the first time was not missed before, not even while only a part of it was there.
     const served = spans.findIndex((span) => SERVED.includes(String(span.look)) && span.look !== 'alone');
-    const whole = served <= 0 ? served : spans.findIndex((span) => SERVED.includes(String(span.look)) && !HALF.includes(String(span.look)));
+    const whole =
+      served <= 0
+        ? served
+        : spans.findIndex((span) => SERVED.includes(String(span.look)) && !HALF.includes(String(span.look)));
     const first = whole === -1 ? served : whole;
     for (const span of spans.slice(0, Math.max(0, first))) span.look = 'before';
     return spans;
@@ -178,7 +183,11 @@ export function lanes(newest: Snapshot, history: readonly Entry[], from: number,
     from,
     to,
     nodes: [...nodes].map(([name, spans]) => ({ name, spans: end(spans) })),
-    groups: [...groups].map(([name, spans]) => ({ name, spans: end(spans), isEmpty: byName.get(name)?.Resources.length === 0 })),
+    groups: [...groups].map(([name, spans]) => ({
+      name,
+      spans: end(spans),
+      isEmpty: byName.get(name)?.Resources.length === 0,
+    })),
     quorum: end(quorum),
     isBehind: late.length > 0,
   };

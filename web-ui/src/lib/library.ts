@@ -21,7 +21,8 @@ export interface Test {
 }
 
 const texts = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
-const objects = (value: unknown): Record<string, unknown>[] => (Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : []);
+const objects = (value: unknown): Record<string, unknown>[] =>
+  Array.isArray(value) ? value.filter((one) => typeof one === 'object' && one !== null) : [];
 
 /** What a lab is asked to look at. */
 export interface Check {
@@ -31,7 +32,11 @@ export interface Check {
 }
 
 /** Has the lab look at a library. `tell` hears how far it is; `signal` ends it. */
-export async function check(wanted: Check, signal: AbortSignal, tell: (line: string) => void): Promise<Inspection | Test> {
+export async function check(
+  wanted: Check,
+  signal: AbortSignal,
+  tell: (line: string) => void,
+): Promise<Inspection | Test> {
   for await (const { kind, data } of listen({ method: 'POST', path: '/dll/check', body: wanted }, signal)) {
     if (kind === 'progress') tell(String(data));
     else if (kind === 'failed') throw new Refusal(200, null, 'Not finished', String(data), {});
@@ -57,7 +62,12 @@ function reportOf(json: unknown): Inspection | Test | null {
   if (typeof told.File !== 'string') return null;
   const file = told.File;
   if (Array.isArray(told.Cases)) {
-    const cases = objects(told.Cases).map((one) => ({ name: String(one.Name), about: String(one.About ?? ''), verdict: String(one.Verdict), text: String(one.Text ?? '') }));
+    const cases = objects(told.Cases).map((one) => ({
+      name: String(one.Name),
+      about: String(one.About ?? ''),
+      verdict: String(one.Verdict),
+      text: String(one.Text ?? ''),
+    }));
     return { kind: 'test', file, type: String(told.ResourceType ?? ''), cases };
   }
   if (!Array.isArray(told.Problems)) return null;
@@ -70,17 +80,30 @@ function reportOf(json: unknown): Inspection | Test | null {
     ['Cluster functions', list(told.ClusterFunctions)],
     ['Missing', list([...texts(told.MissingLibraries), ...texts(told.MissingImports)])],
   ];
-  return { kind: 'inspect', file, problems: texts(told.Problems), warnings: texts(told.Warnings), types: objects(told.Types).map((one) => String(one.Name)), facts: facts.filter(([, value]) => value !== '') };
+  return {
+    kind: 'inspect',
+    file,
+    problems: texts(told.Problems),
+    warnings: texts(told.Warnings),
+    types: objects(told.Types).map((one) => String(one.Name)),
+    facts: facts.filter(([, value]) => value !== ''),
+  };
 }
 
 /** The verdict in a sentence. */
 export function verdict(report: Inspection | Test): { text: string; isGood: boolean } {
   if (report.kind === 'inspect') {
     const isGood = report.problems.length === 0;
-    return { isGood, text: isGood ? `It can be used. Resource types: ${report.types.join(', ') || 'any name'}.` : 'It cannot be used.' };
+    return {
+      isGood,
+      text: isGood ? `It can be used. Resource types: ${report.types.join(', ') || 'any name'}.` : 'It cannot be used.',
+    };
   }
   const count = (word: string) => report.cases.filter((one) => one.verdict === word).length;
   const [passed, failed, left] = [count('passed'), count('failed'), count('not run')];
   const counts = `${passed} passed, ${failed} failed, ${left} not run`;
-  return { isGood: failed === 0 && left === 0, text: `${report.type} ${failed > 0 ? 'breaks rules of the Resource API' : left > 0 ? 'could not be tested' : 'keeps the rules'}: ${counts}.` };
+  return {
+    isGood: failed === 0 && left === 0,
+    text: `${report.type} ${failed > 0 ? 'breaks rules of the Resource API' : left > 0 ? 'could not be tested' : 'keeps the rules'}: ${counts}.`,
+  };
 }

@@ -18,7 +18,11 @@ const ORDERS: readonly Order[] = [
   ['group depend GROUP EXPRESSION', 'PUT /groups/GROUP/dependencies', { Expression: 'EXPRESSION' }],
   ['group add-dependency GROUP SET', 'POST /groups/GROUP/dependencies/SET'],
   ['group remove-dependency GROUP SET', 'DELETE /groups/GROUP/dependencies/SET'],
-  ['resource create RESOURCE --group GROUP --type TYPE', 'POST /resources', { Name: 'RESOURCE', Group: 'GROUP', ResourceType: 'TYPE' }],
+  [
+    'resource create RESOURCE --group GROUP --type TYPE',
+    'POST /resources',
+    { Name: 'RESOURCE', Group: 'GROUP', ResourceType: 'TYPE' },
+  ],
   ['resource delete RESOURCE', 'DELETE /resources/RESOURCE'],
   ['resource move-group RESOURCE GROUP', 'POST /resources/RESOURCE/group', { Group: 'GROUP' }],
   ['resource depend RESOURCE EXPRESSION', 'PUT /resources/RESOURCE/dependencies', { Expression: 'EXPRESSION' }],
@@ -75,16 +79,28 @@ function filled(line: string, given: readonly string[]): Map<string, string[]> |
 
 function request([, wanted, body]: Order, words: ReadonlyMap<string, string[]>): Request {
   const [method = '', path = ''] = wanted.split(' ');
-  const value = (of: unknown): unknown => (typeof of !== 'string' ? of : of.endsWith('...') ? words.get(of) : (words.get(of)?.[0] ?? of));
-  const filledIn = typeof body === 'object' && body !== null ? Object.fromEntries(Object.entries(body).map(([key, of]) => [key, value(of)])) : value(body);
-  return { method: method as Request['method'], path: path.replace(/--[a-z]+|[A-Z]+/g, (word) => part(words.get(word)?.[0] ?? word)), ...(body === undefined ? {} : { body: filledIn }) };
+  const value = (of: unknown): unknown =>
+    typeof of !== 'string' ? of : of.endsWith('...') ? words.get(of) : (words.get(of)?.[0] ?? of);
+  const filledIn =
+    typeof body === 'object' && body !== null
+      ? Object.fromEntries(Object.entries(body).map(([key, of]) => [key, value(of)]))
+      : value(body);
+  return {
+    method: method as Request['method'],
+    path: path.replace(/--[a-z]+|[A-Z]+/g, (word) => part(words.get(word)?.[0] ?? word)),
+    ...(body === undefined ? {} : { body: filledIn }),
+  };
 }
 
 /** What a line makes, to be looked at. */
 export function made(line: string): { Kind: 'Group' | 'Resource'; Name: string } | null {
   const [kind, verb, name] = split(line.replace(/^\s*cluster\s+/, ''));
   if (verb !== 'create' || name === undefined) return null;
-  return kind === 'group' ? { Kind: 'Group', Name: name } : kind === 'resource' ? { Kind: 'Resource', Name: name } : null;
+  return kind === 'group'
+    ? { Kind: 'Group', Name: name }
+    : kind === 'resource'
+      ? { Kind: 'Resource', Name: name }
+      : null;
 }
 
 /** What a typed line orders; null when it is none of these, or not whole yet. */
@@ -101,7 +117,11 @@ export function order(line: string): Action | null {
 
 /** Lines that go on as this one begins. */
 export function begun(line: string): string[] {
-  const given = split(line.replace(/^\s*cluster\s+/, '')).join(' ').toLowerCase();
+  const given = split(line.replace(/^\s*cluster\s+/, ''))
+    .join(' ')
+    .toLowerCase();
   const fixed = (one: string) => one.split(' ').slice(0, 2).join(' ');
-  return given.length < 3 ? [] : ORDERS.map(([one]) => one).filter((one) => fixed(one).startsWith(given) || given.startsWith(`${fixed(one)} `));
+  return given.length < 3
+    ? []
+    : ORDERS.map(([one]) => one).filter((one) => fixed(one).startsWith(given) || given.startsWith(`${fixed(one)} `));
 }

@@ -19,15 +19,31 @@ export interface Token {
 
 /** The vote of each node, and of the witness. */
 export function tokens(quorum: Quorum): Token[] {
-  const nodes = quorum.Voters.map(
-    (one): Token => ({ name: one.Node, kind: 'node', counts: one.Vote > 0, isPresent: one.Up, note: one.Vote > 0 ? (one.Up ? '' : 'missing') : (one.Why ?? 'no vote') }),
-  );
+  const nodes = quorum.Voters.map((one): Token => ({
+    name: one.Node,
+    kind: 'node',
+    counts: one.Vote > 0,
+    isPresent: one.Up,
+    note: one.Vote > 0 ? (one.Up ? '' : 'missing') : (one.Why ?? 'no vote'),
+  }));
   const witness = quorum.Witness;
   if (witness === null) return nodes;
   const host = witness.HostNode;
-  const place = host == null ? 'votes nowhere' : `${witness.Healthy ? 'on' : 'last on'} ${host}${witness.Epoch == null ? '' : `, epoch ${witness.Epoch}`}`;
+  const place =
+    host == null
+      ? 'votes nowhere'
+      : `${witness.Healthy ? 'on' : 'last on'} ${host}${witness.Epoch == null ? '' : `, epoch ${witness.Epoch}`}`;
   const counts = witness.DynamicWeight > 0;
-  return [...nodes, { name: witness.Resource, kind: 'witness', counts, isPresent: witness.Healthy, note: counts ? place : `${place}; ${witness.Why ?? 'no vote'}` }];
+  return [
+    ...nodes,
+    {
+      name: witness.Resource,
+      kind: 'witness',
+      counts,
+      isPresent: witness.Healthy,
+      note: counts ? place : `${place}; ${witness.Why ?? 'no vote'}`,
+    },
+  ];
 }
 
 /**
@@ -35,7 +51,10 @@ export function tokens(quorum: Quorum): Token[] {
  * `ms`: how old it is; `limit`: how long a node may be silent.
  */
 export function aged(quorum: Quorum, ms: number, limit: number): Quorum {
-  const voters = quorum.Voters.map((one) => ({ ...one, Up: one.Up && (one.HeardMs === 0 || (one.HeardMs ?? Infinity) + ms <= limit) }));
+  const voters = quorum.Voters.map((one) => ({
+    ...one,
+    Up: one.Up && (one.HeardMs === 0 || (one.HeardMs ?? Infinity) + ms <= limit),
+  }));
   return { ...quorum, Voters: voters, Present: voters.filter((one) => one.Up).reduce((sum, one) => sum + one.Vote, 0) };
 }
 
@@ -74,7 +93,9 @@ export interface Part {
  */
 export function parts(lab: Lab, quorum: Quorum | null): Part[] {
   const running = lab.Nodes.filter((one) => one.Process === 'running').map((one) => one.Name);
-  const cut = new Set(lab.Links.filter((link) => link.Cut).flatMap((link) => [`${link.From}>${link.To}`, `${link.To}>${link.From}`]));
+  const cut = new Set(
+    lab.Links.filter((link) => link.Cut).flatMap((link) => [`${link.From}>${link.To}`, `${link.To}>${link.From}`]),
+  );
   const seen = new Set<string>();
   const found: Part[] = [];
   for (const start of running) {
@@ -85,7 +106,11 @@ export function parts(lab: Lab, quorum: Quorum | null): Part[] {
     const host = quorum?.Witness?.HostNode ?? null;
     const hasWitness = host !== null && nodes.has(host) && quorum?.Witness?.Healthy === true;
     const own = (quorum?.Voters ?? []).filter((one) => nodes.has(one.Node)).reduce((sum, one) => sum + one.Vote, 0);
-    found.push({ nodes: [...nodes].sort(byName), votes: own + (hasWitness ? (quorum?.Witness?.DynamicWeight ?? 0) : 0), hasWitness });
+    found.push({
+      nodes: [...nodes].sort(byName),
+      votes: own + (hasWitness ? (quorum?.Witness?.DynamicWeight ?? 0) : 0),
+      hasWitness,
+    });
   }
   return found.sort((a, b) => b.nodes.length - a.nodes.length || byName(a.nodes[0] ?? '', b.nodes[0] ?? ''));
 }
@@ -129,7 +154,14 @@ export function episodes(notices: readonly Notice[]): Episode[] {
     const at = Date.parse(one.Time);
     if (one.Step === null || Number.isNaN(at)) continue;
     const lane = one.Node ?? (one.Subject?.Kind === 'Node' ? one.Subject.Name : EVERYBODY);
-    all.push({ key: `${one.Id ?? one.Node}|${one.Time}|${one.Text}`, at, after: 0, step: one.Step, lane, text: one.Text });
+    all.push({
+      key: `${one.Id ?? one.Node}|${one.Time}|${one.Text}`,
+      at,
+      after: 0,
+      step: one.Step,
+      lane,
+      text: one.Text,
+    });
   }
   all.sort((a, b) => a.at - b.at);
   const groups: Mark[][] = [];
@@ -138,7 +170,10 @@ export function episodes(notices: readonly Notice[]): Episode[] {
     if (open === undefined || begins(mark, open)) groups.push([mark]);
     else open.push(mark);
   }
-  return groups.filter((marks) => marks.some((mark) => !QUIET.includes(mark.step))).map(episode).reverse();
+  return groups
+    .filter((marks) => marks.some((mark) => !QUIET.includes(mark.step)))
+    .map(episode)
+    .reverse();
 }
 
 /** Does another episode begin with this step? After a pause; or soon after the witness had found its host. */
@@ -151,9 +186,17 @@ function begins(mark: Mark, open: readonly Mark[]): boolean {
 
 function episode(marks: Mark[]): Episode {
   const from = marks[0]?.at ?? 0;
-  const lanes = [...new Set(marks.map((mark) => mark.lane))].sort((a, b) => Number(a === EVERYBODY) - Number(b === EVERYBODY) || byName(a, b));
+  const lanes = [...new Set(marks.map((mark) => mark.lane))].sort(
+    (a, b) => Number(a === EVERYBODY) - Number(b === EVERYBODY) || byName(a, b),
+  );
   const decisive = marks.findLast((mark) => !QUIET.includes(mark.step));
-  return { from, to: marks.at(-1)?.at ?? from, marks: marks.map((mark) => ({ ...mark, after: mark.at - from })), lanes, outcome: decisive?.step ?? 'Said' };
+  return {
+    from,
+    to: marks.at(-1)?.at ?? from,
+    marks: marks.map((mark) => ({ ...mark, after: mark.at - from })),
+    lanes,
+    outcome: decisive?.step ?? 'Said',
+  };
 }
 
 function byName(a: string, b: string): number {

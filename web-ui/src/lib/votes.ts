@@ -44,10 +44,24 @@ export function force(newest: Snapshot, history: readonly Entry[], from: number)
 export function witness(newest: Snapshot, history: readonly Entry[], all: Lanes): Lane<WitnessLook> | null {
   const told = newest.Quorum?.Witness ?? null;
   if (told === null) return null;
-  const runs = (node: string, time: number) => ['up', 'alone'].includes(at(all.nodes.find((lane) => lane.name === node), time)?.look ?? 'down');
-  const group = all.groups.find((lane) => lane.name === newest.Resources.find((one) => one.Name === told.Resource)?.OwnerGroup);
-  const steps = history.filter((one) => (one.Step === 'Hosted' || one.Step === 'Ended') && one.at >= all.from).toReversed();
-  const turns = [...steps.map((one) => one.at), ...all.nodes.flatMap((lane) => lane.spans.map((span) => span.from)), ...(group?.spans ?? []).map((span) => span.from)];
+  const runs = (node: string, time: number) =>
+    ['up', 'alone'].includes(
+      at(
+        all.nodes.find((lane) => lane.name === node),
+        time,
+      )?.look ?? 'down',
+    );
+  const group = all.groups.find(
+    (lane) => lane.name === newest.Resources.find((one) => one.Name === told.Resource)?.OwnerGroup,
+  );
+  const steps = history
+    .filter((one) => (one.Step === 'Hosted' || one.Step === 'Ended') && one.at >= all.from)
+    .toReversed();
+  const turns = [
+    ...steps.map((one) => one.at),
+    ...all.nodes.flatMap((lane) => lane.spans.map((span) => span.from)),
+    ...(group?.spans ?? []).map((span) => span.from),
+  ];
 
   // While there is quorum it belongs to the owner of its resource; after that, to whoever has won it.
   const ownedBy = (time: number): string | null => {
@@ -56,8 +70,11 @@ export function witness(newest: Snapshot, history: readonly Entry[], all: Lanes)
   };
   let [host, next] = [ownedBy(all.from), 0];
   const spans: Span<WitnessLook>[] = [];
-  const since = told.Healthy && told.HostNode != null ? { node: told.HostNode, at: all.to - (told.SinceMs ?? 0) } : null;
-  for (const time of [...new Set([all.from, ...turns, ...(since === null ? [] : [since.at])])].filter((one) => one >= all.from).sort((a, b) => a - b)) {
+  const since =
+    told.Healthy && told.HostNode != null ? { node: told.HostNode, at: all.to - (told.SinceMs ?? 0) } : null;
+  for (const time of [...new Set([all.from, ...turns, ...(since === null ? [] : [since.at])])]
+    .filter((one) => one >= all.from)
+    .sort((a, b) => a - b)) {
     for (; steps[next] !== undefined && (steps[next]?.at ?? 0) <= time; next++) {
       const step = steps[next];
       const place = step?.Node ?? step?.Subject?.Name ?? null;
@@ -76,10 +93,18 @@ export function witness(newest: Snapshot, history: readonly Entry[], all: Lanes)
 }
 
 /** How many votes were held together, and how many it took. */
-export function votes(inForce: readonly Force[], nodes: readonly Lane<NodeLook>[], host: Lane<WitnessLook> | null, to: number): Span<VotesLook>[] {
+export function votes(
+  inForce: readonly Force[],
+  nodes: readonly Lane<NodeLook>[],
+  host: Lane<WitnessLook> | null,
+  to: number,
+): Span<VotesLook>[] {
   const from = inForce[0]?.from;
   if (from === undefined) return [];
-  const turns = [...inForce.map((one) => one.from), ...[...nodes, ...(host === null ? [] : [host])].flatMap((lane) => lane.spans.map((span) => span.from))];
+  const turns = [
+    ...inForce.map((one) => one.from),
+    ...[...nodes, ...(host === null ? [] : [host])].flatMap((lane) => lane.spans.map((span) => span.from)),
+  ];
   const spans: Span<VotesLook>[] = [];
   for (const time of [...new Set(turns)].filter((one) => one >= from).sort((a, b) => a - b)) {
     const voters = inForce.findLast((one) => one.from <= time)?.voters ?? [];
@@ -89,7 +114,13 @@ export function votes(inForce: readonly Force[], nodes: readonly Lane<NodeLook>[
     const isThere = (node: string) => looks.get(node) === 'up' || (!isKept && looks.get(node) === 'alone');
     const holder = at(host ?? undefined, time)?.owner ?? null;
     const held = voters.filter((name) => (name === WITNESS ? holder !== null && isThere(holder) : isThere(name)));
-    const span = { from: time, to, look: isKept ? ('kept' as const) : ('lost' as const), owner: null, ...said(held, voters, isKept, host?.name ?? 'Disk') };
+    const span = {
+      from: time,
+      to,
+      look: isKept ? ('kept' as const) : ('lost' as const),
+      owner: null,
+      ...said(held, voters, isKept, host?.name ?? 'Disk'),
+    };
     const last = spans.at(-1);
     if (last !== undefined && last.look === span.look && last.texts?.[0] === span.texts[0]) continue;
     if (last !== undefined) last.to = time;
@@ -112,16 +143,34 @@ export interface Together {
 }
 export function together(newest: Snapshot, history: readonly Entry[], all: Lanes): Together {
   const host = witness(newest, history, all);
-  return { witness: host, votes: { name: 'Votes', spans: votes(force(newest, history, all.from), all.nodes, host, all.to) } };
+  return {
+    witness: host,
+    votes: { name: 'Votes', spans: votes(force(newest, history, all.from), all.nodes, host, all.to) },
+  };
 }
 
 /** More voters than this are counted. */
 const NAMED = 5;
-function said(held: readonly string[], voters: readonly string[], isKept: boolean, witness: string): { texts: string[] } {
+function said(
+  held: readonly string[],
+  voters: readonly string[],
+  isKept: boolean,
+  witness: string,
+): { texts: string[] } {
   const needed = Math.floor(voters.length / 2) + 1;
-  const nodes = held.filter((name) => name !== WITNESS).sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
+  const nodes = held
+    .filter((name) => name !== WITNESS)
+    .sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
   const names = [...nodes, ...(held.includes(WITNESS) ? [witness.toLowerCase()] : [])];
   const who = names.length > NAMED || names.length === 0 ? `${held.length} of ${voters.length}` : names.join(' ');
   const spare = isKept && held.length <= needed ? ', none to spare' : '';
-  return { texts: [`${who}: ${held.length} of ${voters.length} held, ${needed} needed${spare}`, `${who}: ${needed} needed${spare}`, `${who}${spare.replace(',', ':')}`, who, `${held.length}`] };
+  return {
+    texts: [
+      `${who}: ${held.length} of ${voters.length} held, ${needed} needed${spare}`,
+      `${who}: ${needed} needed${spare}`,
+      `${who}${spare.replace(',', ':')}`,
+      who,
+      `${held.length}`,
+    ],
+  };
 }

@@ -60,7 +60,8 @@ export const STEP_WORDS: Record<Step, string> = {
 export const stepTone = (step: Step): Tone => STEP_TONES[step];
 
 /** The tone of a state; a state word the page does not know is shown without colour. */
-export const tone = (state: string): Tone => (Object.hasOwn(STATE_TONES, state) ? STATE_TONES[state as keyof typeof STATE_TONES] : 'idle');
+export const tone = (state: string): Tone =>
+  Object.hasOwn(STATE_TONES, state) ? STATE_TONES[state as keyof typeof STATE_TONES] : 'idle';
 export const levelTone = (level: Level): Tone => LEVEL_TONES[level];
 
 /** The name of the icon that stands beside a state. */
@@ -122,7 +123,8 @@ export function shown(value: unknown): string {
 export function typed(text: string, type: string | undefined, present: unknown): unknown {
   const kind = (type ?? '').replace(/^REG_/, '');
   if (kind === 'MULTI_SZ' || Array.isArray(present)) return text.split('\n').filter((line) => line !== '');
-  const numeric = ['DWORD', 'QWORD', 'LONG', 'WORD', 'ULARGE_INTEGER', 'LARGE_INTEGER'].includes(kind) || typeof present === 'number';
+  const numeric =
+    ['DWORD', 'QWORD', 'LONG', 'WORD', 'ULARGE_INTEGER', 'LARGE_INTEGER'].includes(kind) || typeof present === 'number';
   if (numeric && /^\s*(-?\d+|0x[0-9a-fA-F]+)\s*$/.test(text)) return Number(text);
   return text;
 }

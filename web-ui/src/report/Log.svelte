@@ -13,12 +13,17 @@
   let chosen = $state.raw<Incident | null>(null);
 
   const shown = $derived(logged(past, chosen === null || chosen.isOpen ? past.To : chosen.until));
-  const longest = $derived((shown?.groups ?? []).flatMap((lane) => gaps(lane.spans).map((gap) => ({ name: lane.name, ms: gap.to - gap.from }))).sort((a, b) => b.ms - a.ms)[0]);
+  const longest = $derived(
+    (shown?.groups ?? [])
+      .flatMap((lane) => gaps(lane.spans).map((gap) => ({ name: lane.name, ms: gap.to - gap.from })))
+      .sort((a, b) => b.ms - a.ms)[0],
+  );
 </script>
 
 {#if shown !== null}
   <p class="said" data-testid="log-said">
-    {clock(past.From)} to {clock(past.To)}. <b>{longest === undefined ? 'No group was away.' : `${longest.name} was away longest: ${span(longest.ms)}.`}</b>
+    {clock(past.From)} to {clock(past.To)}.
+    <b>{longest === undefined ? 'No group was away.' : `${longest.name} was away longest: ${span(longest.ms)}.`}</b>
     {past.LeftOut > 0 ? `${past.LeftOut} older changes are not drawn.` : ''}
   </p>
   <Story {shown} />
@@ -26,7 +31,13 @@
     <ul>
       {#each shown.incidents.slice(0, limit) as one (one.key)}
         <li>
-          <button type="button" class="plain inc" aria-pressed={chosen?.key === one.key} data-testid="log-incident" onclick={() => (chosen = chosen?.key === one.key ? null : one)}>
+          <button
+            type="button"
+            class="plain inc"
+            aria-pressed={chosen?.key === one.key}
+            data-testid="log-incident"
+            onclick={() => (chosen = chosen?.key === one.key ? null : one)}
+          >
             <time datetime={new Date(one.from).toISOString()}>{clock(one.from).slice(5, 19)}</time>
             <Icon name={ICONS[one.kind]} />
             <span><b>{one.title}</b>{one.text === '' ? '' : `${one.kind === 'moved' ? ' ' : ': '}${one.text}`}</span>
@@ -35,7 +46,9 @@
         </li>
       {/each}
     </ul>
-    {#if shown.incidents.length > limit}<button type="button" class="link" onclick={() => (limit += 50)}>{shown.incidents.length - limit} earlier</button>{/if}
+    {#if shown.incidents.length > limit}<button type="button" class="link" onclick={() => (limit += 50)}>
+        {shown.incidents.length - limit} earlier
+      </button>{/if}
   </section>
 {/if}
 

@@ -57,15 +57,28 @@ export function logged(past: Past, until = past.To): Logged | null {
   const turns = [...all.nodes, ...all.groups].flatMap((lane) => lane.spans.slice(1).map((span) => span.from));
   // An outage is no quiet time, although the log may be quiet in it.
   const outages = all.groups.flatMap((lane) => gaps(lane.spans)).filter((gap) => gap.to - gap.from < LONG_MS);
-  const within = outages.flatMap((gap) => Array.from({ length: Math.floor((gap.to - gap.from) / EARLY_MS) }, (_, i) => gap.from + i * EARLY_MS));
+  const within = outages.flatMap((gap) =>
+    Array.from({ length: Math.floor((gap.to - gap.from) / EARLY_MS) }, (_, i) => gap.from + i * EARLY_MS),
+  );
   const on: Drawing = {
-    axis: axis([...found.map((cause) => cause.at), ...turns, ...within].filter((time) => time <= end), from, end, false),
+    axis: axis(
+      [...found.map((cause) => cause.at), ...turns, ...within].filter((time) => time <= end),
+      from,
+      end,
+      false,
+    ),
     known: end,
     end,
     until: end,
     early: EARLY_MS,
     isKnown: true,
-    history: history.filter((entry) => entry.at <= end).map((entry) => (entry.Subject?.Kind === 'Resource' ? { ...entry, Subject: { Kind: 'Group', Name: groupOf.get(entry.Subject.Name) ?? entry.Subject.Name } } : entry)),
+    history: history
+      .filter((entry) => entry.at <= end)
+      .map((entry) =>
+        entry.Subject?.Kind === 'Resource'
+          ? { ...entry, Subject: { Kind: 'Group', Name: groupOf.get(entry.Subject.Name) ?? entry.Subject.Name } }
+          : entry,
+      ),
     marks: marks(found),
     colour: (name) => colour(names, name),
   };
@@ -82,7 +95,10 @@ export function logged(past: Past, until = past.To): Logged | null {
     votes: { name: 'Votes', spans: held },
     witness: known,
     cuts: [],
-    groups: all.groups.map((lane) => ({ ...lane, resources: newest.Groups.find((group) => group.Name === lane.name)?.Resources ?? [] })),
+    groups: all.groups.map((lane) => ({
+      ...lane,
+      resources: newest.Groups.find((group) => group.Name === lane.name)?.Resources ?? [],
+    })),
     time: clock,
     incidents: incidents(all, found),
   };

@@ -66,17 +66,33 @@ const AFTERMATH_MS = 800;
 export function picture(told: Told): Picture {
   const end = told.End + AFTERMATH_MS;
   const lane = <Look>({ Name: name, Spans: all }: ToldLane<Look>): Lane<Look> => {
-    const isNew = (one: ToldSpan<Look>, i: number) => i === 0 || JSON.stringify([one.Look, one.Owner, one.Text]) !== JSON.stringify([all[i - 1]?.Look, all[i - 1]?.Owner, all[i - 1]?.Text]);
+    const isNew = (one: ToldSpan<Look>, i: number) =>
+      i === 0 ||
+      JSON.stringify([one.Look, one.Owner, one.Text]) !==
+        JSON.stringify([all[i - 1]?.Look, all[i - 1]?.Owner, all[i - 1]?.Text]);
     const spans = all.filter(isNew);
-    return { name, spans: spans.map((one, i): Span<Look> => ({ from: one.From, to: spans[i + 1]?.From ?? end, look: one.Look, owner: one.Owner, ...(one.Text === '' ? {} : { texts: [one.Text] }) })) };
+    return {
+      name,
+      spans: spans.map((one, i): Span<Look> => ({
+        from: one.From,
+        to: spans[i + 1]?.From ?? end,
+        look: one.Look,
+        owner: one.Owner,
+        ...(one.Text === '' ? {} : { texts: [one.Text] }),
+      })),
+    };
   };
-  const nodes = told.Nodes.map((node) => lane({ ...node, Spans: node.Spans.map((span) => ({ ...span, Text: span.Text.toLowerCase() })) }));
+  const nodes = told.Nodes.map((node) =>
+    lane({ ...node, Spans: node.Spans.map((span) => ({ ...span, Text: span.Text.toLowerCase() })) }),
+  );
   const groups = told.Groups.map((group) => ({ ...served(lane(group), nodes), resources: group.Resources }));
   const witness = told.Witness === null ? null : { ...lane(told.Witness), name: 'Witness' };
   const inForce = told.Votes.map((one) => ({ from: one.From, voters: one.Voters }));
   const names = nodes.map((one) => one.name);
   const history = told.Entries.map((entry, i) => noted(entry, i, groups)).reverse();
-  const turns = [...nodes, ...groups, ...(witness === null ? [] : [witness])].flatMap((one) => one.spans.map((span) => span.from));
+  const turns = [...nodes, ...groups, ...(witness === null ? [] : [witness])].flatMap((one) =>
+    one.spans.map((span) => span.from),
+  );
   const on: Drawing = {
     axis: axis([...turns, ...told.Entries.map((entry) => entry.At)], Math.min(0, ...turns), end, false),
     known: end,
@@ -88,20 +104,37 @@ export function picture(told: Told): Picture {
     colour: (name) => colour(names, name),
   };
   const time = (at: number) => `+${(at / 1000).toFixed(3)} s`;
-  return { on, names, nodes, witness, groups, time, cuts: told.Cuts.map((cut) => ({ ...lane(cut), name: spaced(cut.Name) })), votes: inForce.length === 0 ? null : { name: 'Votes', spans: votes(inForce, nodes, witness, end) } };
+  return {
+    on,
+    names,
+    nodes,
+    witness,
+    groups,
+    time,
+    cuts: told.Cuts.map((cut) => ({ ...lane(cut), name: spaced(cut.Name) })),
+    votes: inForce.length === 0 ? null : { name: 'Votes', spans: votes(inForce, nodes, witness, end) },
+  };
 }
 
 /** What the cluster believes of a group whose node is gone is not what runs. */
 function served(group: Lane<GroupLook>, nodes: readonly Lane<NodeLook>[]): Lane<GroupLook> {
   const spans = group.spans.flatMap((span) => {
     const owner = nodes.find((one) => one.name === span.owner);
-    const turns = [span.from, ...(owner?.spans.map((one) => one.from) ?? []).filter((time) => time > span.from && time < span.to)];
+    const turns = [
+      span.from,
+      ...(owner?.spans.map((one) => one.from) ?? []).filter((time) => time > span.from && time < span.to),
+    ];
     return turns.map((from, i): Span<GroupLook> => {
       const isThere = owner === undefined || at(owner, from)?.look === 'up' || span.look === 'off';
       return { ...span, from, to: turns[i + 1] ?? span.to, look: isThere ? span.look : 'away' };
     });
   });
-  return { ...group, spans: spans.filter((span, i) => i === 0 || span.look !== spans[i - 1]?.look || span.owner !== spans[i - 1]?.owner).map((span, i, all) => ({ ...span, to: all[i + 1]?.from ?? span.to })) };
+  return {
+    ...group,
+    spans: spans
+      .filter((span, i) => i === 0 || span.look !== spans[i - 1]?.look || span.owner !== spans[i - 1]?.owner)
+      .map((span, i, all) => ({ ...span, to: all[i + 1]?.from ?? span.to })),
+  };
 }
 
 /** Where a group is at a time, or was when somebody knew it last. */
@@ -115,9 +148,28 @@ function noted(entry: ToldEntry, i: number, groups: readonly { name: string; res
   // The sentences name what they are about in quotation marks, or in brackets.
   const names = (name: string) => entry.Text.includes(`'${name}'`) || entry.Text.includes(`(${name})`);
   const group = entry.Kind === 'notice' ? groups.find((one) => [one.name, ...one.resources].some(names)) : undefined;
-  const subject = group !== undefined ? { Kind: 'Group' as const, Name: group.name } : entry.About !== null ? { Kind: 'Node' as const, Name: entry.About } : null;
+  const subject =
+    group !== undefined
+      ? { Kind: 'Group' as const, Name: group.name }
+      : entry.About !== null
+        ? { Kind: 'Node' as const, Name: entry.About }
+        : null;
   const text = entry.Kind === 'act' ? `> ${entry.Text}` : entry.Text;
-  return { key: `${i}`, at: entry.At, Id: null, Time: '', Level: 'Information', Component: entry.Component, EventId: entry.EventId, Text: text, Subject: subject, Why: entry.Why, Node: entry.Node, Step: entry.Step, Change: null };
+  return {
+    key: `${i}`,
+    at: entry.At,
+    Id: null,
+    Time: '',
+    Level: 'Information',
+    Component: entry.Component,
+    EventId: entry.EventId,
+    Text: text,
+    Subject: subject,
+    Why: entry.Why,
+    Node: entry.Node,
+    Step: entry.Step,
+    Change: null,
+  };
 }
 
 /** Those that have a line; others are dots in their lanes. */
@@ -129,8 +181,19 @@ const short = (text: string) => (text.length > LONGEST ? `${text.slice(0, LONGES
 /** Acts are flags; the great events of the cluster are lines. */
 function marks(entries: readonly ToldEntry[]): Mark[] {
   return entries.flatMap((entry): Mark[] => {
-    if (entry.Kind === 'act') return isQuiet(entry.Text) ? [] : [{ at: entry.At, text: entry.Text.startsWith('partition') ? 'the network splits' : short(meaning(entry.Text)), isQuiet: false }];
+    if (entry.Kind === 'act')
+      return isQuiet(entry.Text)
+        ? []
+        : [
+            {
+              at: entry.At,
+              text: entry.Text.startsWith('partition') ? 'the network splits' : short(meaning(entry.Text)),
+              isQuiet: false,
+            },
+          ];
     const what = EVENTS[entry.EventId ?? 0];
-    return what === undefined ? [] : [{ at: entry.At, text: `${entry.About ?? entry.Node ?? ''} ${what}`.trim(), isQuiet: true }];
+    return what === undefined
+      ? []
+      : [{ at: entry.At, text: `${entry.About ?? entry.Node ?? ''} ${what}`.trim(), isQuiet: true }];
   });
 }

@@ -18,16 +18,38 @@ export function range(values: readonly number[]): string {
 }
 
 /** `isLater`: something else was done before. */
-export function answer(acts: readonly string[], outcome: Outcome | null, forecast: Forecast | null, isLater = false): Told {
+export function answer(
+  acts: readonly string[],
+  outcome: Outcome | null,
+  forecast: Forecast | null,
+  isLater = false,
+): Told {
   const question = `${acts.map(meaning).join(' and ')}${isLater ? ' after that' : ''}`;
   if (outcome === null) return { title: `If ${question}`, text: '' };
   const all = forecast === null || forecast.outcomes.length === 0 ? [outcome] : forecast.outcomes;
   const lost = all.filter((one) => one.withoutQuorum > 0).length;
   const moving = outcome.fates.filter((fate) => fate.from !== fate.to);
-  const what = moving.length > 0 ? `${listed(moving.map((fate) => fate.group))} ${moving.length === 1 ? 'moves' : 'move'}` : outcome.fates.length > 0 ? 'nothing moves' : 'nothing happens to the groups';
-  const quorum = lost === 0 ? 'quorum is kept' : lost === all.length ? (outcome.withoutQuorum === Infinity ? 'quorum is lost, and everything stops' : `there is no quorum for ${span(outcome.withoutQuorum)}`) : `quorum is lost in ${lost} of ${all.length} runs`;
+  const what =
+    moving.length > 0
+      ? `${listed(moving.map((fate) => fate.group))} ${moving.length === 1 ? 'moves' : 'move'}`
+      : outcome.fates.length > 0
+        ? 'nothing moves'
+        : 'nothing happens to the groups';
+  const quorum =
+    lost === 0
+      ? 'quorum is kept'
+      : lost === all.length
+        ? outcome.withoutQuorum === Infinity
+          ? 'quorum is lost, and everything stops'
+          : `there is no quorum for ${span(outcome.withoutQuorum)}`
+        : `quorum is lost in ${lost} of ${all.length} runs`;
   const title = lost === all.length ? `If ${question}, ${quorum}` : `If ${question}, ${what} and ${quorum}`;
-  return { title, text: [...outcome.fates.slice(0, 3).map((fate) => away(fate.group, all)), sure(forecast)].filter((part) => part !== '').join(' ') };
+  return {
+    title,
+    text: [...outcome.fates.slice(0, 3).map((fate) => away(fate.group, all)), sure(forecast)]
+      .filter((part) => part !== '')
+      .join(' '),
+  };
 }
 
 /** `Web would be away for 1.2 to 1.4 s.` */
@@ -36,7 +58,8 @@ function away(group: string, all: readonly Outcome[]): string {
   const back = fates.flatMap((fate) => (fate.back === null ? [] : [fate.back - fate.gone]));
   if (back.length === 0) return `${group} would *stay away*.`;
   const never = fates.length - back.length;
-  const times = Math.max(...back) === 0 ? `${group} would *not be away*` : `${group} would be away for *${range(back)}*`;
+  const times =
+    Math.max(...back) === 0 ? `${group} would *not be away*` : `${group} would be away for *${range(back)}*`;
   return `${times}${never > 0 ? `, and in ${never} of ${fates.length} runs it would not come back` : ''}.`;
 }
 

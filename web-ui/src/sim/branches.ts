@@ -23,16 +23,27 @@ export const JOIN_MS = 2500;
 export const BRANCHES = 6;
 
 /** What was done in the one course and not in the other, and when they went apart. */
-export function parting(one: readonly Deed[], other: readonly Deed[]): { at: number; deeds: readonly Deed[]; isMore: boolean } {
+export function parting(
+  one: readonly Deed[],
+  other: readonly Deed[],
+): { at: number; deeds: readonly Deed[]; isMore: boolean } {
   let same = 0;
   while (one[same] !== undefined && one[same]?.at === other[same]?.at && one[same]?.text === other[same]?.text) same++;
-  return { at: Math.min(one[same]?.at ?? Infinity, other[same]?.at ?? Infinity), deeds: one.slice(same), isMore: same > 0 };
+  return {
+    at: Math.min(one[same]?.at ?? Infinity, other[same]?.at ?? Infinity),
+    deeds: one.slice(same),
+    isMore: same > 0,
+  };
 }
 
 /** `n2 dies and n3 freezes`. */
 export function told({ deeds, isMore }: { deeds: readonly Deed[]; isMore: boolean }): string {
   const all = deeds.map((deed) => meaning(deed.text));
-  return all.length === 0 ? `nothing ${isMore ? 'more ' : ''}happens` : all.length > 3 ? `${all[0]} and ${all.length - 1} things more` : all.join(', then ');
+  return all.length === 0
+    ? `nothing ${isMore ? 'more ' : ''}happens`
+    : all.length > 3
+      ? `${all[0]} and ${all.length - 1} things more`
+      : all.join(', then ');
 }
 
 /** What came of it, in a few words. */
@@ -45,5 +56,7 @@ export function brief(course: Course, since: number): string {
   const [first] = away;
   if (first === undefined) return 'no group is away';
   const who = away.length === 1 ? first.group : `${away.length} groups`;
-  return open > 0 ? `${open === away.length ? who : `${open} of ${who}`} stay${open === 1 && away.length === 1 ? 's' : ''} away` : `${who} away ${span(longest)}${away.length > 1 ? ' at most' : ''}`;
+  return open > 0
+    ? `${open === away.length ? who : `${open} of ${who}`} stay${open === 1 && away.length === 1 ? 's' : ''} away`
+    : `${who} away ${span(longest)}${away.length > 1 ? ' at most' : ''}`;
 }

@@ -35,17 +35,29 @@ export function forecast(run: Run, asked: { state: string; seed: number; acts: s
 export function outcome(course: Course, since: number, until = course.end): Outcome {
   const last = shapes.snapshot(course.last);
   if (last === null) return { fates: [], withoutQuorum: Infinity };
-  const all = lanes(last, merged([], shapes.notices(course.notices), Infinity), course.began, course.began + course.end);
+  const all = lanes(
+    last,
+    merged([], shapes.notices(course.notices), Infinity),
+    course.began,
+    course.began + course.end,
+  );
   const [from, to] = [course.began + since, course.began + until];
-  const fates = all.groups.filter((lane) => !lane.isEmpty).flatMap((lane): Fate[] => {
-    const away = gaps(lane.spans, to).filter((gap) => gap.from >= from - EARLY_MS);
-    const [before, after] = [at(lane, from - 1)?.owner ?? null, at(lane, to)?.owner ?? null];
-    const [first, end] = [away[0], away.at(-1)];
-    if (first === undefined || end === undefined) return before === after ? [] : [{ group: lane.name, from: before, to: after, gone: 0, back: 0 }];
-    return [{ group: lane.name, from: before, to: after, gone: first.from - from, back: end.isOpen ? null : end.to - from }];
-  });
+  const fates = all.groups
+    .filter((lane) => !lane.isEmpty)
+    .flatMap((lane): Fate[] => {
+      const away = gaps(lane.spans, to).filter((gap) => gap.from >= from - EARLY_MS);
+      const [before, after] = [at(lane, from - 1)?.owner ?? null, at(lane, to)?.owner ?? null];
+      const [first, end] = [away[0], away.at(-1)];
+      if (first === undefined || end === undefined)
+        return before === after ? [] : [{ group: lane.name, from: before, to: after, gone: 0, back: 0 }];
+      return [
+        { group: lane.name, from: before, to: after, gone: first.from - from, back: end.isOpen ? null : end.to - from },
+      ];
+    });
   const lost = gaps(all.quorum, to).filter((gap) => gap.to > from);
-  const withoutQuorum = lost.some((gap) => gap.isOpen) ? Infinity : lost.reduce((sum, gap) => sum + gap.to - Math.max(gap.from, from), 0);
+  const withoutQuorum = lost.some((gap) => gap.isOpen)
+    ? Infinity
+    : lost.reduce((sum, gap) => sum + gap.to - Math.max(gap.from, from), 0);
   return { fates, withoutQuorum };
 }
 

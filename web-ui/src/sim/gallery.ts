@@ -1,5 +1,9 @@
 /** The scenarios that come with Wolfden, quorum first. A chunk of its own, fetched when the gallery is opened. */
-const FILES = import.meta.glob<string>('../../../examples/scenarios/**/*.scenario', { query: '?raw', import: 'default', eager: true });
+const FILES = import.meta.glob<string>('../../../examples/scenarios/**/*.scenario', {
+  query: '?raw',
+  import: 'default',
+  eager: true,
+});
 
 export interface Scenario {
   /** `quorum/two-nodes-with-disk`. */
@@ -11,7 +15,16 @@ export interface Scenario {
 }
 
 /** The lessons in the order in which they build on each other. */
-const LESSONS = ['two-nodes-without-witness', 'two-nodes-with-disk', 'two-nodes-with-share', 'witness-lost', 'last-man-standing', 'four-nodes-split-in-half', 'partition-in-time', 'forced-quorum'];
+const LESSONS = [
+  'two-nodes-without-witness',
+  'two-nodes-with-disk',
+  'two-nodes-with-share',
+  'witness-lost',
+  'last-man-standing',
+  'four-nodes-split-in-half',
+  'partition-in-time',
+  'forced-quorum',
+];
 
 export const gallery: readonly Scenario[] = Object.entries(FILES)
   .map(([path, whole]): Scenario => {

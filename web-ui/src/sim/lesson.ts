@@ -20,11 +20,17 @@ export interface Question {
 export function story(text: string): string[] {
   const comment = /^(?:#[^\n]*\n)*/.exec(text)?.[0] ?? '';
   const plain = comment.replace(/^# ?/gm, '').trim();
-  return plain.split(/\n\s*\n/).map((part) => part.replaceAll('\n', ' ').replace(/ ?\(reference [^)]*\)/g, '')).filter((part) => part !== '');
+  return plain
+    .split(/\n\s*\n/)
+    .map((part) => part.replaceAll('\n', ' ').replace(/ ?\(reference [^)]*\)/g, ''))
+    .filter((part) => part !== '');
 }
 
 const people = (names: string) => {
-  const all = names.trim().split(/\s+/).map((name) => (name === 'witness' ? 'the witness' : name));
+  const all = names
+    .trim()
+    .split(/\s+/)
+    .map((name) => (name === 'witness' ? 'the witness' : name));
   return all.length < 2 ? (all[0] ?? '') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`;
 };
 const FORMS: [RegExp, (...found: string[]) => string][] = [
@@ -43,7 +49,10 @@ const FORMS: [RegExp, (...found: string[]) => string][] = [
   [/^(\S+) runs nothing$/, (node) => `${node} no longer runs anything.`],
   [/^(\S+) runs (.+)$/, (node, resource) => `${resource} runs on ${node}.`],
   [/^(.+) is (\S+) on (\S+)$/, (name, state, node) => `${name} is ${state.toLowerCase()} on ${node}.`],
-  [/^(.+?) (?:is )?(Online|Offline|Failed|Up|Down|Paused)(?: on (\S+))?$/, (name, state, node) => `${name} is ${state.toLowerCase()}${node === '' ? '' : ` on ${node}`}.`],
+  [
+    /^(.+?) (?:is )?(Online|Offline|Failed|Up|Down|Paused)(?: on (\S+))?$/,
+    (name, state, node) => `${name} is ${state.toLowerCase()}${node === '' ? '' : ` on ${node}`}.`,
+  ],
 ];
 
 /** What a line claims, for people; null when it claims nothing that one could guess. */
@@ -52,7 +61,8 @@ export function claim(line: string): { text: string; isTrue: boolean } | null {
   const said = found?.[3]?.replaceAll('"', '') ?? '';
   for (const [form, tell] of FORMS) {
     const parts = form.exec(said);
-    if (parts !== null) return { text: tell(...parts.slice(1).map((part) => part ?? '')), isTrue: found?.[2] === undefined };
+    if (parts !== null)
+      return { text: tell(...parts.slice(1).map((part) => part ?? '')), isTrue: found?.[2] === undefined };
   }
   return null;
 }
@@ -78,7 +88,8 @@ const MISTAKES: [RegExp, (...found: string[]) => string][] = [
 function mistake(claim: string, isNext: boolean): string | null {
   for (const [form, tell] of MISTAKES) {
     const parts = form.exec(claim);
-    if (parts !== null) return isNext ? tell(...parts.slice(1)).replace(/ is (up|down)\.$/, ' stays $1.') : tell(...parts.slice(1));
+    if (parts !== null)
+      return isNext ? tell(...parts.slice(1)).replace(/ is (up|down)\.$/, ' stays $1.') : tell(...parts.slice(1));
   }
   return null;
 }
@@ -97,7 +108,15 @@ export function questions(course: Course): Question[] {
     if (said === null || !isFresh || step.Failure !== null) return;
     const isNext = (lines[step.Line - 1] ?? '').startsWith('until');
     const wrong = said.isTrue && asked.length % 2 === odd ? mistake(said.text, isNext) : null;
-    asked.push({ line: step.Line, at: step.From, until: step.To, isNext, claim: wrong ?? said.text, isTrue: said.isTrue && wrong === null, truth: said.isTrue ? said.text : `Not so: ${said.text}` });
+    asked.push({
+      line: step.Line,
+      at: step.From,
+      until: step.To,
+      isNext,
+      claim: wrong ?? said.text,
+      isTrue: said.isTrue && wrong === null,
+      truth: said.isTrue ? said.text : `Not so: ${said.text}`,
+    });
   });
   return asked;
 }

@@ -108,7 +108,10 @@ export class Run {
   act(lines: readonly string[]): Course {
     this.#copies = this.#copies.filter((copy) => copy.at < this.now);
     this.#copy();
-    const before = { notices: this.#notices.filter((one) => one.at <= this.now), steps: this.#steps.filter((one) => one.To <= this.now) };
+    const before = {
+      notices: this.#notices.filter((one) => one.at <= this.now),
+      steps: this.#steps.filter((one) => one.To <= this.now),
+    };
     [this.#notices, this.#steps] = [[...before.notices], [...before.steps]];
     try {
       for (const line of lines) this.#take(this.ask<Progress>({ Act: { line } }));
@@ -141,7 +144,9 @@ export class Run {
       restAt = progress.Ended && progress.AtRest ? (restAt ?? progress.Now) : null;
       if (restAt !== null && progress.Now >= restAt + AFTERMATH_MS) break;
       if (progress.Ended && progress.Now > from + FAR_MS) break;
-      progress = this.#take(this.ask<Progress>({ Run: { to: progress.Now + (restAt === null ? slice : AFTERMATH_MS) } }));
+      progress = this.#take(
+        this.ask<Progress>({ Run: { to: progress.Now + (restAt === null ? slice : AFTERMATH_MS) } }),
+      );
       if (this.now - (this.#copies.at(-1)?.at ?? 0) >= COPY_EVERY_MS) this.#copy();
     }
     const { Text: text, Log: log } = this.ask<{ Text: string; Log: string[] }>('Story');
@@ -153,7 +158,12 @@ export class Run {
   }
 
   #take(progress: Progress): Progress {
-    this.#notices.push(...progress.Notices.map((notice) => ({ at: Date.parse((notice as { Time: string }).Time) - progress.Began, notice })));
+    this.#notices.push(
+      ...progress.Notices.map((notice) => ({
+        at: Date.parse((notice as { Time: string }).Time) - progress.Began,
+        notice,
+      })),
+    );
     this.#steps.push(...progress.Steps);
     this.now = progress.Now;
     return progress;
@@ -165,11 +175,14 @@ export class Run {
     const pages: Uint8Array[] = [];
     for (let at = 0, i = 0; at < memory.byteLength; at += PAGE, i++) {
       const before = last?.pages[i];
-      pages.push(before !== undefined && isSame(before, memory, at) ? before : new Uint8Array(memory.slice(at, at + PAGE)));
+      pages.push(
+        before !== undefined && isSame(before, memory, at) ? before : new Uint8Array(memory.slice(at, at + PAGE)),
+      );
     }
     this.#copies.push({ at: this.now, pages });
     // Coarser with age, and back to the start.
-    if (this.#copies.length > COPIES) this.#copies = this.#copies.filter((_, i) => i === 0 || i > COPIES / 2 || i % 2 === 0);
+    if (this.#copies.length > COPIES)
+      this.#copies = this.#copies.filter((_, i) => i === 0 || i > COPIES / 2 || i % 2 === 0);
   }
 
   /** Always into an instance of its own: memory never shrinks, and one that has trapped is of no use. */

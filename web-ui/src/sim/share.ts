@@ -20,11 +20,12 @@ export async function unpackedCopy(code: string): Promise<{ state: string; story
 
 async function opened(code: string): Promise<Uint8Array> {
   const packed = new Blob([bytes(code.replace(/-/g, '+').replace(/_/g, '/'))]);
-  return new Uint8Array(await new Response(packed.stream().pipeThrough(new DecompressionStream('deflate-raw'))).arrayBuffer());
+  return new Uint8Array(
+    await new Response(packed.stream().pipeThrough(new DecompressionStream('deflate-raw'))).arrayBuffer(),
+  );
 }
 
 const bytes = (code: string) => Uint8Array.from(atob(code), (sign) => sign.charCodeAt(0));
-
 
 export function base64(bytes: Uint8Array): string {
   let text = '';

@@ -76,7 +76,9 @@ class Sim {
   /** What was done, oldest first. */
   deeds = $derived.by<Deed[]>(() => {
     const began = this.course?.began ?? 0;
-    const told = this.#history.filter((one) => one.Node === 'lab').map((one) => ({ at: one.at - began, text: one.Text }));
+    const told = this.#history
+      .filter((one) => one.Node === 'lab')
+      .map((one) => ({ at: one.at - began, text: one.Text }));
     return told.reverse().filter((one, i, all) => all[i - 1]?.text !== one.text || all[i - 1]?.at !== one.at);
   });
   /** What was done last before this moment, or is done first, with what belongs to it: the sentence is about it. */
@@ -88,11 +90,17 @@ class Sim {
     while (all.some((one, i) => one.at - (all[i - 1]?.at ?? one.at) > JOIN_MS)) all.shift();
     return { at: all[0]?.at ?? last, texts: all.map((one) => one.text), until };
   });
-  outcome = $derived(this.course === null || this.deed === null ? null : outcome(this.course, this.deed.at, this.deed.until));
+  outcome = $derived(
+    this.course === null || this.deed === null ? null : outcome(this.course, this.deed.at, this.deed.until),
+  );
   /** Something was done before the present deed. */
   isLater = $derived(this.deed !== null && (this.deeds[0]?.at ?? Infinity) < this.deed.at);
   /** The forecast that the present deed belongs to. */
-  forecast = $derived(this.isFromLive && this.deed !== null && !this.isLater ? (this.forecasts.find((one) => one.acts.join() === this.deed?.texts.join()) ?? null) : null);
+  forecast = $derived(
+    this.isFromLive && this.deed !== null && !this.isLater
+      ? (this.forecasts.find((one) => one.acts.join() === this.deed?.texts.join()) ?? null)
+      : null,
+  );
 
   #history = $state.raw<readonly Entry[]>([]);
   #last: Snapshot | null = null;
@@ -139,7 +147,8 @@ class Sim {
     try {
       if (!this.isOn) {
         const answer = await fetch(`${API}/simulations/state`);
-        if (!answer.ok) throw new Error('The state of the cluster could not be read. A cluster needs quorum to be copied.');
+        if (!answer.ok)
+          throw new Error('The state of the cluster could not be read. A cluster needs quorum to be copied.');
         this.#state = base64(new Uint8Array(await answer.arrayBuffer()));
       }
       // The answer to the question before stays, for comparison.
@@ -152,7 +161,10 @@ class Sim {
       await this.#act(acts);
       if (left !== null) this.#keep(left, branches);
       const first: Forecast = { acts, asked, outcomes: this.outcome === null ? [] : [this.outcome] };
-      this.forecasts = [first, ...this.forecasts.filter((one) => one.acts.join() !== acts.join() && asked - one.asked < REMEMBERED_MS)];
+      this.forecasts = [
+        first,
+        ...this.forecasts.filter((one) => one.acts.join() !== acts.join() && asked - one.asked < REMEMBERED_MS),
+      ];
       void this.#repeat(acts, asked);
       await this.go(0);
       this.play();
@@ -168,14 +180,20 @@ class Sim {
     const state = this.#state;
     const round = ++this.#round;
     const others = den.groups.length > CROWD ? [] : questions(this.runners).filter((one) => one.join() !== acts.join());
-    const find = (one: string[]) => this.forecasts.find((known) => known.asked === asked && known.acts.join() === one.join());
+    const find = (one: string[]) =>
+      this.forecasts.find((known) => known.asked === asked && known.acts.join() === one.join());
     const run = async (one: string[], seed: number): Promise<void> => {
       if (!this.isOn || round !== this.#round || (find(one)?.outcomes.length ?? 0) >= seed) return;
-      const outcome = await this.#engine(1).ask<Outcome>({ forecast: { state, seed, acts: one } }).catch(() => null);
+      const outcome = await this.#engine(1)
+        .ask<Outcome>({ forecast: { state, seed, acts: one } })
+        .catch(() => null);
       if (outcome === null || round !== this.#round) return;
       const known = find(one);
       const told = { acts: one, asked, outcomes: [...(known?.outcomes ?? []), outcome] };
-      this.forecasts = known === undefined ? [...this.forecasts.filter((old) => old.acts.join() !== one.join()), told] : this.forecasts.map((old) => (old === known ? told : old));
+      this.forecasts =
+        known === undefined
+          ? [...this.forecasts.filter((old) => old.acts.join() !== one.join()), told]
+          : this.forecasts.map((old) => (old === known ? told : old));
     };
     for (let seed = 2; seed <= RUNS; seed++) await run(acts, seed);
     // Each of them once, then each again: so all are there soon.
@@ -194,7 +212,15 @@ class Sim {
   close(): void {
     this.pause();
     // Who waits for an engine that ends here waits for ever.
-    [this.isOn, this.isBusy, proxy.answer, this.course, this.branches, this.other, this.problem] = [false, false, null, null, [], null, null];
+    [this.isOn, this.isBusy, proxy.answer, this.course, this.branches, this.other, this.problem] = [
+      false,
+      false,
+      null,
+      null,
+      [],
+      null,
+      null,
+    ];
     this.#workers.forEach((engine) => engine.end());
     this.#workers = [];
     den.simulated = null;
@@ -205,7 +231,9 @@ class Sim {
     this.now = Math.max(0, Math.min(to, this.end));
     // A cluster of which no node runs has nobody to tell of it: what was known last stays, and the lab's part is new.
     const lab = shapes.lab((picture as { Lab?: unknown }).Lab);
-    const fresh = shapes.snapshot(picture) ?? (this.#picture === null ? null : { ...this.#picture, Cluster: { ...this.#picture.Cluster, Quorate: false } });
+    const fresh =
+      shapes.snapshot(picture) ??
+      (this.#picture === null ? null : { ...this.#picture, Cluster: { ...this.#picture.Cluster, Quorate: false } });
     this.#picture = fresh === null ? null : { ...fresh, Lab: lab };
     this.#show();
   }
@@ -245,7 +273,10 @@ class Sim {
   /** The person has changed the text. What cannot be understood changes nothing. */
   async rewrite(text: string): Promise<void> {
     const at = this.now;
-    const from = this.#opening !== null && 'OpenState' in this.#opening ? { OpenState: { ...this.#opening.OpenState, story: text } } : { Open: { text } };
+    const from =
+      this.#opening !== null && 'OpenState' in this.#opening
+        ? { OpenState: { ...this.#opening.OpenState, story: text } }
+        : { Open: { text } };
     try {
       this.#take(await this.#engine(0).ask<Course>({ open: from }));
       this.problem = null;
@@ -273,12 +304,19 @@ class Sim {
     if (this.course === null || this.#last === null) return null;
     const { began, end } = this.course;
     const [last, history] = [this.#last, this.#history];
-    return { id: this.#next++, course: this.course, deeds: this.deeds, beside: { last, history, lanes: lanes(last, history, began, began + end) } };
+    return {
+      id: this.#next++,
+      course: this.course,
+      deeds: this.deeds,
+      beside: { last, history, lanes: lanes(last, history, began, began + end) },
+    };
   }
   /** The course that was just left is compared at once. The present one is no branch. */
   #keep(left: Branch, others: readonly Branch[]): void {
     const isSame = (one: Branch, text: string | undefined) => one.course.text === text;
-    this.branches = [...others.filter((one) => !isSame(one, left.course.text)), left].filter((one) => !isSame(one, this.course?.text)).slice(-BRANCHES);
+    this.branches = [...others.filter((one) => !isSame(one, left.course.text)), left]
+      .filter((one) => !isSame(one, this.course?.text))
+      .slice(-BRANCHES);
     this.compare(this.branches.find((one) => one.id === left.id) ?? null);
   }
 
@@ -291,11 +329,22 @@ class Sim {
   async #begin(opening: Opening, title: string, isFromLive: boolean): Promise<void> {
     this.pause();
     const course = await this.#engine(0).ask<Course>({ open: opening });
-    [this.#opening, this.title, this.isFromLive, this.problem, this.branches, this.other, this.file, this.stops] = [opening, title, isFromLive, null, [], null, null, []];
+    [this.#opening, this.title, this.isFromLive, this.problem, this.branches, this.other, this.file, this.stops] = [
+      opening,
+      title,
+      isFromLive,
+      null,
+      [],
+      null,
+      null,
+      [],
+    ];
     this.#take(course);
     proxy.answer = (request) => this.#answer(request);
     await this.go(0);
-    this.runners = (this.#picture?.Lab?.Nodes ?? []).filter((node) => node.Process === 'running').map((node) => node.Name);
+    this.runners = (this.#picture?.Lab?.Nodes ?? [])
+      .filter((node) => node.Process === 'running')
+      .map((node) => node.Name);
     this.isOn = true;
   }
 
@@ -308,15 +357,31 @@ class Sim {
   #show(): void {
     if (this.course === null || this.#last === null) return;
     const { began, end } = this.course;
-    den.simulated = { at: began + this.now, end: began + end, began, picture: this.#picture, last: this.#last, history: this.#history, beside: this.other?.beside ?? null };
+    den.simulated = {
+      at: began + this.now,
+      end: began + end,
+      began,
+      picture: this.#picture,
+      last: this.#last,
+      history: this.#history,
+      beside: this.other?.beside ?? null,
+    };
   }
 
   /** Answers what the page asks, in place of the service. */
   async #answer(request: Request): Promise<unknown> {
-    if (request.method === 'GET' && request.path.startsWith('/quorum/steps')) return { Steps: den.entries.filter((one) => one.Step !== null), Silent: [] };
+    if (request.method === 'GET' && request.path.startsWith('/quorum/steps'))
+      return { Steps: den.entries.filter((one) => one.Step !== null), Silent: [] };
     if (request.method === 'GET') return this.#engine(0).ask({ get: request.path });
     const acts = lines(request, this.#stopped());
-    if (acts === null) throw new Refusal(501, null, 'Not in a simulation', 'The simulation does not support this command. Run it on the live cluster.', {});
+    if (acts === null)
+      throw new Refusal(
+        501,
+        null,
+        'Not in a simulation',
+        'The simulation does not support this command. Run it on the live cluster.',
+        {},
+      );
     await this.#act(acts);
     return {};
   }
@@ -325,7 +390,8 @@ class Sim {
     this.pause();
     // Something was to come: this is another course, and the old one stays.
     const began = this.course?.began ?? 0;
-    const isFork = this.deeds.length > 0 && this.#history.some((one) => one.Level !== 'Debug' && one.at - began > this.now);
+    const isFork =
+      this.deeds.length > 0 && this.#history.some((one) => one.Level !== 'Debug' && one.at - began > this.now);
     const left = isFork ? this.#present() : null;
     this.#take(await this.#engine(0).ask<Course>({ act: acts }));
     await this.go(this.now);
@@ -353,11 +419,13 @@ class Engine {
       const answer = event.data;
       const wait = this.#waits.get(answer.id);
       this.#waits.delete(answer.id);
-      if ('error' in answer) wait?.fail(new Refusal(409, answer.error.code, answer.error.symbol, answer.error.message, {}));
+      if ('error' in answer)
+        wait?.fail(new Refusal(409, answer.error.code, answer.error.symbol, answer.error.message, {}));
       else wait?.done(answer.value as never);
     });
     this.#worker.addEventListener('error', (event) => {
-      for (const wait of this.#waits.values()) wait.fail(new Error(`The simulator could not be loaded${event.message ? `: ${event.message}` : ''}.`));
+      for (const wait of this.#waits.values())
+        wait.fail(new Error(`The simulator could not be loaded${event.message ? `: ${event.message}` : ''}.`));
       this.#waits.clear();
     });
   }

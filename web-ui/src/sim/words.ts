@@ -3,23 +3,42 @@ import type { Request } from '../lib/api/client';
 
 export const named = (name: string): string => (/^[\w.-]+$/.test(name) ? name : `"${name}"`);
 const value = (given: unknown): string => named(Array.isArray(given) ? given.join(',') : String(given));
-const MODELS: Record<string, string> = { NodeMajority: 'node majority', NodeAndDiskMajority: 'node and disk', NodeAndFileShareMajority: 'node and share', DiskOnly: 'disk only' };
+const MODELS: Record<string, string> = {
+  NodeMajority: 'node majority',
+  NodeAndDiskMajority: 'node and disk',
+  NodeAndFileShareMajority: 'node and share',
+  DiskOnly: 'disk only',
+};
 
 /** The lines, or null when the language has no word for it. `stopped`: nodes whose service does not run. */
 export function lines({ method, path, body }: Request, stopped: readonly string[]): string[] | null {
-  const [kind = '', name = '', what = '', last = ''] = (path.split('?')[0] ?? '').split('/').slice(1).map(decodeURIComponent);
+  const [kind = '', name = '', what = '', last = ''] = (path.split('?')[0] ?? '')
+    .split('/')
+    .slice(1)
+    .map(decodeURIComponent);
   const said = (body ?? {}) as Record<string, unknown>;
   const it = named(name);
   if (method === 'PATCH') {
-    const values = Object.entries((said.Properties ?? {}) as Record<string, unknown>).map(([key, given]) => `${key} ${value(given)}`);
+    const values = Object.entries((said.Properties ?? {}) as Record<string, unknown>).map(
+      ([key, given]) => `${key} ${value(given)}`,
+    );
     return values.length === 0 ? null : [`set ${values.join(' ')}${kind === 'cluster' ? '' : ` of ${it}`}`];
   }
-  if (kind === 'quorum') return [`quorum ${MODELS[String(said.QuorumType)]}${said.QuorumResource === undefined ? '' : ` ${named(String(said.QuorumResource))}`}`];
+  if (kind === 'quorum')
+    return [
+      `quorum ${MODELS[String(said.QuorumType)]}${said.QuorumResource === undefined ? '' : ` ${named(String(said.QuorumResource))}`}`,
+    ];
   if (kind === 'lab') {
     if (name === 'heal') return ['heal', ...stopped.map((node) => `start ${named(node)}`)];
     if (name === 'storage') return [`${said.Cut === true ? 'cut' : 'mend'} storage of ${named(String(said.Node))}`];
-    if (name === 'links') return [`${said.Cut === true ? 'cut' : 'mend'} ${named(String(said.From))} ${named(String(said.To))}`];
-    const verb = { kill: 'kill', pause: 'freeze', continue: 'thaw', start: said.ForceQuorum === true ? 'force' : 'start' }[last];
+    if (name === 'links')
+      return [`${said.Cut === true ? 'cut' : 'mend'} ${named(String(said.From))} ${named(String(said.To))}`];
+    const verb = {
+      kill: 'kill',
+      pause: 'freeze',
+      continue: 'thaw',
+      start: said.ForceQuorum === true ? 'force' : 'start',
+    }[last];
     return verb === undefined ? null : [`${verb} ${named(what)}`];
   }
   switch (`${kind} ${what}`) {

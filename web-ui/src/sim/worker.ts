@@ -3,8 +3,15 @@ import { forecast } from './forecast';
 import { EngineError, Run, type Opening } from './run';
 import { base64 } from './share';
 
-export type Job = { read: File[] } | { open: Opening } | { act: string[] } | { go: number } | { get: string } | { forecast: { state: string; seed: number; acts: string[] } };
-export type Answer = { id: number; value: unknown } | { id: number; error: { message: string; code: number | null; symbol: string } };
+export type Job =
+  | { read: File[] }
+  | { open: Opening }
+  | { act: string[] }
+  | { go: number }
+  | { get: string }
+  | { forecast: { state: string; seed: number; acts: string[] } };
+export type Answer =
+  { id: number; value: unknown } | { id: number; error: { message: string; code: number | null; symbol: string } };
 
 let run: Run | null = null;
 let module: Promise<WebAssembly.Module> | null = null;
@@ -15,7 +22,10 @@ async function work(job: Job): Promise<unknown> {
   const engine = await module;
   if ('forecast' in job) return forecast(new Run(engine), job.forecast);
   if ('read' in job) {
-    const files = job.read.map(async (file) => ({ name: file.name, content: base64(new Uint8Array(await file.arrayBuffer())) }));
+    const files = job.read.map(async (file) => ({
+      name: file.name,
+      content: base64(new Uint8Array(await file.arrayBuffer())),
+    }));
     return new Run(engine).ask({ Read: { files: await Promise.all(files), rename: false } });
   }
   if ('open' in job) {
@@ -38,8 +48,14 @@ self.addEventListener('message', (event: MessageEvent<{ id: number; job: Job }>)
     work(job).then(
       (value) => self.postMessage({ id, value } satisfies Answer),
       (error: unknown) => {
-        const known = error instanceof EngineError ? { code: error.code, symbol: error.symbol } : { code: null, symbol: 'Not simulated' };
-        self.postMessage({ id, error: { message: error instanceof Error ? error.message : String(error), ...known } } satisfies Answer);
+        const known =
+          error instanceof EngineError
+            ? { code: error.code, symbol: error.symbol }
+            : { code: null, symbol: 'Not simulated' };
+        self.postMessage({
+          id,
+          error: { message: error instanceof Error ? error.message : String(error), ...known },
+        } satisfies Answer);
       },
     ),
   );

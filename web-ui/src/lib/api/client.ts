@@ -77,13 +77,18 @@ export async function send(request: Request, fetcher: typeof fetch = fetch): Pro
 
 /** Sends a request that is answered bit by bit, with server-sent events. Ends when `signal` says so, and so does what it has begun. */
 export async function* listen(request: Request, signal: AbortSignal): AsyncGenerator<{ kind: string; data: unknown }> {
-  const answer = await fetch(API + request.path, { method: request.method, headers: headersOf(request), body: JSON.stringify(request.body), signal });
+  const answer = await fetch(API + request.path, {
+    method: request.method,
+    headers: headersOf(request),
+    body: JSON.stringify(request.body),
+    signal,
+  });
   if (!answer.ok || answer.body === null) {
     const body = await answer.text();
     throw refusal(answer.status, parse(body), body);
   }
   const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let text = ''; ; ) {
+  for (let text = ''; ;) {
     const { done, value } = await reader.read();
     if (done) return;
     const events = (text + value).split('\n\n');

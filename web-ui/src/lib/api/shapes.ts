@@ -4,20 +4,47 @@
  * A list that is missing becomes an empty one and an object without a name is left out, so that no component has to ask
  * twice. Nothing is invented: a missing fact stays missing.
  */
-import type { Change, ClusterNode, Group, Lab, Level, Notice, Quorum, Resource, Snapshot, Step, Steps, Voter, Witness } from './types';
+import type {
+  Change,
+  ClusterNode,
+  Group,
+  Lab,
+  Level,
+  Notice,
+  Quorum,
+  Resource,
+  Snapshot,
+  Step,
+  Steps,
+  Voter,
+  Witness,
+} from './types';
 
 type Json = Record<string, unknown>;
 
-const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
-const hasName = (value: unknown): value is Json => isObject(value) && typeof value.Name === 'string' && value.Name !== '';
-const texts = (value: unknown): string[] => (Array.isArray(value) ? value.filter((v): v is string => typeof v === 'string') : []);
+const isObject = (value: unknown): value is Json =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+const hasName = (value: unknown): value is Json =>
+  isObject(value) && typeof value.Name === 'string' && value.Name !== '';
+const texts = (value: unknown): string[] =>
+  Array.isArray(value) ? value.filter((v): v is string => typeof v === 'string') : [];
 const objects = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(hasName) : []);
 const text = (value: unknown, otherwise: string): string => (typeof value === 'string' ? value : otherwise);
 
 const number = (value: unknown, otherwise: number): number => (typeof value === 'number' ? value : otherwise);
 const textOrNull = (value: unknown): string | null => (typeof value === 'string' ? value : null);
 
-const STEPS: readonly Step[] = ['Needed', 'Challenge', 'Said', 'Won', 'Lost', 'TakenOver', 'Refused', 'Hosted', 'Ended'];
+const STEPS: readonly Step[] = [
+  'Needed',
+  'Challenge',
+  'Said',
+  'Won',
+  'Lost',
+  'TakenOver',
+  'Refused',
+  'Hosted',
+  'Ended',
+];
 const LEVELS: readonly Level[] = ['Debug', 'Information', 'Warning', 'Error', 'Critical'];
 
 /** A snapshot, or null when the message is not one at all. */
@@ -91,7 +118,12 @@ export function quorum(value: unknown): Quorum | null {
   const voters = value.Voters.filter(isObject).filter((one) => typeof one.Node === 'string');
   return {
     ...(value as Partial<Quorum>),
-    Voters: voters.map((one): Voter => ({ ...(one as unknown as Voter), Vote: number(one.Vote, 0), Up: one.Up === true, Why: textOrNull(one.Why) })),
+    Voters: voters.map((one): Voter => ({
+      ...(one as unknown as Voter),
+      Vote: number(one.Vote, 0),
+      Up: one.Up === true,
+      Why: textOrNull(one.Why),
+    })),
     Witness: witness(value.Witness),
     Votes: number(value.Votes, 0),
     Needed: number(value.Needed, 1),
@@ -102,11 +134,21 @@ export function quorum(value: unknown): Quorum | null {
 
 function witness(value: unknown): Witness | null {
   if (!isObject(value)) return null;
-  return { ...(value as unknown as Witness), Resource: text(value.Resource, ''), DynamicWeight: number(value.DynamicWeight, 0), Healthy: value.Healthy === true, Why: textOrNull(value.Why) };
+  return {
+    ...(value as unknown as Witness),
+    Resource: text(value.Resource, ''),
+    DynamicWeight: number(value.DynamicWeight, 0),
+    Healthy: value.Healthy === true,
+    Why: textOrNull(value.Why),
+  };
 }
 
 function node(value: Json): ClusterNode {
-  return { ...(value as unknown as ClusterNode), State: text(value.State, 'Down') as ClusterNode['State'], Groups: texts(value.Groups) };
+  return {
+    ...(value as unknown as ClusterNode),
+    State: text(value.State, 'Down') as ClusterNode['State'],
+    Groups: texts(value.Groups),
+  };
 }
 
 function group(value: Json): Group {

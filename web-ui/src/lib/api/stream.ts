@@ -19,9 +19,7 @@ export const PROBE_TIMEOUT_MS = 2500;
 
 /** What the connection is doing. */
 export type Connection =
-  | { kind: 'connecting'; attempt: number }
-  | { kind: 'live' }
-  | { kind: 'waiting'; attempt: number; retryAt: number };
+  { kind: 'connecting'; attempt: number } | { kind: 'live' } | { kind: 'waiting'; attempt: number; retryAt: number };
 
 /** The part of EventSource that is used. */
 export interface Source {
@@ -87,9 +85,18 @@ export class Stream {
     const ifCurrent = (run: (event: MessageEvent) => void) => (event: MessageEvent) => {
       if (this.#source === source) run(event);
     };
-    source.addEventListener('snapshot', ifCurrent((event) => this.#snapshot(event)));
-    source.addEventListener('notice', ifCurrent((event) => this.#notice(event)));
-    source.addEventListener('error', ifCurrent(() => this.#broken()));
+    source.addEventListener(
+      'snapshot',
+      ifCurrent((event) => this.#snapshot(event)),
+    );
+    source.addEventListener(
+      'notice',
+      ifCurrent((event) => this.#notice(event)),
+    );
+    source.addEventListener(
+      'error',
+      ifCurrent(() => this.#broken()),
+    );
     this.#watch();
   }
 

@@ -22,7 +22,10 @@ export type Step = 'Needed' | 'Challenge' | 'Said' | 'Won' | 'Lost' | 'TakenOver
 
 export type Cluster = With<Schemas['ClusterView'], 'Name'>;
 export type ClusterNode = With<Schemas['NodeView'], 'Name'> & { State: NodeState };
-export type Group = With<Schemas['GroupView'], 'Name' | 'OwnerNode' | 'PreferredOwners' | 'Resources' | 'Core' | 'Waiting'> & {
+export type Group = With<
+  Schemas['GroupView'],
+  'Name' | 'OwnerNode' | 'PreferredOwners' | 'Resources' | 'Core' | 'Waiting'
+> & {
   State: GroupState;
 };
 export type Resource = With<
@@ -32,7 +35,10 @@ export type Resource = With<
 export type Placement = With<Schemas['PlacementView'], 'Chosen' | 'Candidates'>;
 export type Voter = With<Schemas['VoterView'], 'Node' | 'Vote' | 'Up' | 'Why'>;
 export type Witness = With<Schemas['WitnessView'], 'Resource' | 'DynamicWeight' | 'Healthy' | 'Why'>;
-export type Quorum = Omit<With<Schemas['QuorumView'], 'Votes' | 'Needed' | 'Present' | 'Explanation'>, 'Voters' | 'Witness'> & {
+export type Quorum = Omit<
+  With<Schemas['QuorumView'], 'Votes' | 'Needed' | 'Present' | 'Explanation'>,
+  'Voters' | 'Witness'
+> & {
   Voters: Voter[];
   Witness: Witness | null;
 };
