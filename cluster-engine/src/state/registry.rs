@@ -4,7 +4,7 @@
 //! All are untrusted, so they are validated here and refused as a whole if invalid. A write may not:
 //!
 //! 1. Leave the engine no room for its own writes, which must always succeed.
-//! 2. Delete an object's key: delete the object instead.
+//! 2. Create or delete an object's key: create or delete the object instead.
 //! 3. Give an object a name that is taken or invalid.
 //! 4. Change the identity of the cluster or its nodes, or the node addresses.
 
@@ -13,7 +13,9 @@ use clusreg::{Batch, Change, ChangeKind, FileTime, Hive, limits};
 use super::command::Answer;
 use super::configure::check_name;
 use super::effects::Effects;
+use super::object::folder;
 use super::objects::ClusterState;
+use super::property::Kind;
 use crate::{Guid, Refusal, code};
 
 /// Bytes of the registry that are kept for what the engine writes by itself.
@@ -72,6 +74,10 @@ impl ClusterState {
             return Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Key", lost));
         }
         for Change { path, kind } in changes {
+            if matches!(kind, ChangeKind::KeyCreated) && is_object_key(path) {
+                let text = format!("The key '{path}' is reserved for an object. Create the object instead.");
+                return Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Key", path));
+            }
             let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else { continue };
             let (top, id) = path.split_once('\\').unwrap_or((path, ""));
             let is = |known: &str, value: &str| {
@@ -105,4 +111,11 @@ impl ClusterState {
         let types = self.types.values().map(|t| format!("ResourceTypes\\{}", t.config.name));
         nodes.chain(groups).chain(resources).chain(types).find(|path| self.hive.key(path).is_none())
     }
+}
+
+/// Whether a path names the key of a node, group, resource or resource type. The engine creates those with their objects.
+pub(super) fn is_object_key(path: &str) -> bool {
+    let Some((top, name)) = path.split_once('\\') else { return false };
+    let kinds = [Kind::Node, Kind::Group, Kind::Resource, Kind::ResourceType];
+    !name.contains('\\') && kinds.into_iter().any(|kind| cluster_api::names::same(folder(kind), top))
 }

@@ -243,7 +243,7 @@ fn a_group_cannot_be_deleted_with_the_quorum_resource_in_it() {
 
 #[test]
 fn a_group_that_is_being_deleted_takes_no_resource_and_gives_no_witness() {
-    let mut cluster = shop(1, &["n1"]);
+    let mut cluster = shop(1, &["n1", "n2", "n3"]);
     let (group, disk, application) = (Guid(0x30), Guid(0x31), Guid(0x32));
     cluster.resource(disk.0, group, "Disk", "Physical Disk");
     cluster.resource(application.0, Guid(0x10), "Spare", "Generic Application");
@@ -257,6 +257,21 @@ fn a_group_that_is_being_deleted_takes_no_resource_and_gives_no_witness() {
     assert!(cluster.ask(witness).is_err());
     obey(&mut cluster);
     assert!(!cluster.state.groups.contains_key(&group) && cluster.state.resources.contains_key(&application));
+}
+
+#[test]
+fn an_object_key_cannot_be_created_without_its_object() {
+    let mut cluster = shop(1, &["n1", "n2", "n3"]);
+    let before = cluster.state.hive.clone();
+    let unknown = format!("Resources\\{}\\Parameters", Guid(0x99));
+    for path in ["Groups\\1", "nodes\\9", "ResourceTypes\\None", &unknown] {
+        let refusal = cluster.ask(Command::Registry { batch: Batch::at("").create_key(path) }).expect_err(path);
+        assert_eq!(refusal.code, code::ERROR_ACCESS_DENIED, "{refusal}");
+    }
+    let text = format!("{TEXT}[HKEY_LOCAL_MACHINE\\Cluster\\Groups\\1]\r\n");
+    let imported = import(&mut cluster, &text, false).expect("the rest of a text is imported");
+    assert_eq!((imported.created, imported.changed, imported.left), (0, 0, 1), "{imported:?}");
+    assert_eq!(cluster.state.hive, before);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use clusreg::{Batch, Hive, Key, Value};
 use super::report::{self, Differences};
 use super::rules::{KeyRole, Rule, holds_objects};
 use super::{Fate, Import, subkeys};
+use crate::state::registry::is_object_key;
 use crate::{Guid, Refusal};
 
 impl Import<'_> {
@@ -92,7 +93,12 @@ impl Import<'_> {
             return Some((format!("ResourceTypes\\{here}"), format!("resource type '{here}'")));
         }
         let Ok(id) = key.name().parse::<Guid>() else {
-            return Some((key.path(), format!("key '{}'", key.path())));
+            let what = format!("key '{}'", key.path());
+            if is_object_key(&key.path()) {
+                self.leave(what, "its name is not the id of an object");
+                return None;
+            }
+            return Some((key.path(), what));
         };
         let here = self.offer.here(id)?;
         let group = |id: &Guid| self.state.groups.get(id).map(|g| format!("group '{}'", g.config.name));
