@@ -231,6 +231,14 @@ fn every_case_has_a_library_that_makes_it_fail() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[test]
+fn loading_a_library_does_not_count_towards_the_limit_of_startup() {
+    let library = compile("cluster-svc/tests/fixtures/slow_load.c");
+    let file = library.to_str().expect("plain");
+    let output = cluster(&["dll", "test", file, "--type", "Counter", "--only", "open and close"]);
+    assert!(output.status.success() && text(&output).contains("every call was quick enough"), "{}", text(&output));
+}
+
 /// A device that anybody wins at once is none.
 #[test]
 fn a_device_that_has_two_owners_is_found_out() {

@@ -315,6 +315,8 @@ impl Monitor {
         spec: &TypeSpec,
         watched: &dyn Fn(&'static str) -> Watched,
     ) -> Result<Arc<LoadedType>, LoadError> {
+        // Copying and mapping the file can hang or crash like an entry point, but does not count towards its 300 ms.
+        self.watch(watched("Startup"), || self.providers.startup(&spec.dll_name)).0?;
         let door = self.timed(watched("Startup"), || self.providers.door(spec))?;
         door.once_started(|| {
             for code in [CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2] {
@@ -333,21 +335,28 @@ impl Monitor {
     /// Runs one call into a library: past its limit the service is told, and a slow return is told too.
     pub(crate) fn timed<R>(&self, watched: Watched, enter: impl FnOnce() -> R) -> R {
         let (resource, call) = (watched.resource, watched.call);
-        let here = Arc::new(watched.clone());
-        let slot = self.record.begin(&here);
-        let id = lock(&self.calls).begin(now_ms(), watched);
-        self.arm_watchdog();
-        let result = call_guard::inside(&here, enter);
-        dll::look_after(call);
-        let took_ms = lock(&self.calls).end(now_ms(), id);
-        self.record.end(slot);
-        self.arm_watchdog();
+        let (result, took_ms) = self.watch(watched, enter);
         // A slow Terminate is tolerated (reference 01.3), and Arbitrate has to watch the owner of the device (07.4).
         let may_be_slow = matches!(call, "Terminate" | "Arbitrate");
         if let Some(resource) = resource.filter(|_| took_ms > SLOW_CALL_MS && !may_be_slow) {
             self.outbox.push(FromMonitor::Slow { resource, call: call.into(), took_ms });
         }
         result
+    }
+
+    /// Runs foreign code under the watchdog. Also returns how many milliseconds it took, without the heap check that follows.
+    fn watch<R>(&self, watched: Watched, enter: impl FnOnce() -> R) -> (R, u64) {
+        let here = Arc::new(watched.clone());
+        let slot = self.record.begin(&here);
+        let id = lock(&self.calls).begin(now_ms(), watched);
+        self.arm_watchdog();
+        let result = call_guard::inside(&here, enter);
+        let returned = now_ms();
+        dll::look_after(here.call);
+        let took_ms = lock(&self.calls).end(returned, id);
+        self.record.end(slot);
+        self.arm_watchdog();
+        (result, took_ms)
     }
 
     fn arm_watchdog(&self) {

@@ -126,7 +126,11 @@ impl Providers {
         Ok(inspect::inspect(&dll, startup, &names))
     }
 
-    fn startup(&self, dll_name: &str) -> Result<Startup, LoadError> {
+    /// Loads a library, unless it is loaded, without calling any entry point.
+    ///
+    /// # Errors
+    /// Those of [`library::load`].
+    pub(crate) fn startup(&self, dll_name: &str) -> Result<Startup, LoadError> {
         self.once(
             &dll_name.to_owned(),
             |known| &mut known.libraries,
