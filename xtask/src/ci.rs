@@ -47,7 +47,7 @@ enum Step {
     Targets,
     /// The FFI layer of resapi under Miri; skipped without a nightly toolchain
     Miri,
-    /// cargo-fuzz, 10 s for each target
+    /// cargo-fuzz (long): 10 s for each target, ten minutes with --long. The step `test` replays the corpus
     Fuzz,
     /// The benchmark (long); it reports, and fails only if something cannot be measured
     Bench,
@@ -65,7 +65,7 @@ const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux
 /// Exits with 0 if nothing has failed.
 pub(crate) fn run_steps(options: &Options) -> ! {
     let is_selected = |step: &&Step| match options.steps.as_slice() {
-        [] => options.long || **step != Step::Bench,
+        [] => options.long || !matches!(step, Step::Fuzz | Step::Bench),
         named => named.contains(step),
     };
     let (mut total, mut summary) = (Tally::default(), Vec::new());
