@@ -12,7 +12,7 @@ use resapi::Failure;
 use resapi::codes::win32;
 
 use crate::disk_facts;
-pub use crate::files::publish_new;
+pub use crate::files::{publish_new, replace as replace_durably, show as replace_atomically};
 use crate::place;
 use crate::private;
 use crate::shared_folder::{self, Unusable};

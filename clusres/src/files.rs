@@ -16,13 +16,19 @@ use crate::private;
 const LOCK_RACES: u32 = 32;
 
 /// Writes `content` as the new file `path`: temporary file, fsync, rename, fsync of the folder.
-pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+///
+/// # Errors
+/// File system errors; the file then has the old content or the new.
+pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     put(path, content, File::sync_all)?;
     sync_folder_of(path)
 }
 
 /// The same for what says something about a living process, and means nothing after a loss of power.
-pub(crate) fn show(path: &Path, content: &[u8]) -> io::Result<()> {
+///
+/// # Errors
+/// File system errors; the file then has the old content.
+pub fn show(path: &Path, content: &[u8]) -> io::Result<()> {
     put(path, content, |_| Ok(()))
 }
 

@@ -19,6 +19,7 @@ use crate::call::Status;
 use crate::engine::Engine;
 use crate::event::Effect;
 use crate::executor::{self, Arbitration};
+use crate::grace::DeviceRecord;
 use crate::replica::{Stored, VoterId};
 use crate::state::Command;
 use crate::witness::Hosted;
@@ -27,6 +28,8 @@ use crate::{Millis, Time};
 
 /// After a lost arbitration without quorum the next one begins after so many detection times.
 const PAUSE_WITHOUT_QUORUM: u64 = 2;
+/// In grace it is tried again so often within a detection time, while nobody uses the witness.
+const ATTEMPTS_PER_DETECTION: u64 = 8;
 /// Hosting the witness without coming to a quorum is given up after so many detection times.
 const HOSTING_PATIENCE: u64 = 4;
 /// And begins again after so many, doubled each time: long enough for whoever can use the witness.
@@ -107,6 +110,11 @@ impl Arbiter {
             Phase::Arbitrating { resource, .. } => Some(*resource),
             Phase::Idle | Phase::Taking { .. } | Phase::Hosting(_) => self.owned,
         }
+    }
+
+    /// Was the witness here without making a quorum, and has there been none since?
+    pub(crate) fn has_hosted_without_quorum(&self) -> bool {
+        self.futile > 0
     }
 
     /// Is an arbitration under way, or the witness here?
@@ -214,7 +222,7 @@ impl Engine {
             // Won before and never released: only the store is missing.
             return self.arbitrated(resource, round, 0);
         }
-        let may_run = self.participation.may_run();
+        let may_run = self.participation.keeps_running();
         match self.executor.arbitrate(resource, round, may_run) {
             Arbitration::Wait => {}
             Arbitration::Call(call) => self.push(*call),
@@ -275,7 +283,7 @@ impl Engine {
         self.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
     }
 
-    pub(crate) fn witness_taken(&mut self, round: u64, epoch: u64, stored: Stored) {
+    pub(crate) fn witness_taken(&mut self, round: u64, epoch: u64, stored: Stored, previous: Option<DeviceRecord>) {
         let voter = match &self.arbiter.phase {
             Phase::Taking { voter } if round == self.arbiter.round => *voter,
             Phase::Taking { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting(_) => return,
@@ -283,7 +291,8 @@ impl Engine {
         let Some(kind) = self.state().quorum.witness.as_ref().map(|w| w.kind) else { return };
         let ticks = crate::engine::ELECTION;
         match Hosted::start(voter, kind, epoch, stored, (self.config.seed, ticks.0, ticks.1, ticks.2), self.now) {
-            Ok(hosted) => {
+            Ok(mut hosted) => {
+                hosted.previous_ack = previous.map_or(self.now, |heartbeat| self.host_heartbeat_time(heartbeat));
                 let text = format!("The witness's store was taken over, epoch {epoch}: its previous host is fenced.");
                 self.step_notice(Level::Information, ArbitrationStep::TakenOver, text, Vec::new());
                 let votes = self.replica.voters().voters.contains(&self.config.voter);
@@ -399,6 +408,9 @@ impl Engine {
             let pause = self.arbiter.pause.unwrap_or(FIRST_PAUSE).min(longest);
             self.arbiter.pause = Some(Millis(pause.0 * 2));
             pause
+        } else if self.participation.is_in_grace() && self.grace.may_use_witness() {
+            // The monitor of a frozen host defends the device until its own lease ends.
+            Millis(self.detection().0 / ATTEMPTS_PER_DETECTION)
         } else {
             Millis(self.detection().0 * PAUSE_WITHOUT_QUORUM)
         };
@@ -408,6 +420,7 @@ impl Engine {
     /// An Arbitrate that takes longer than QuorumArbitrationTimeMax is lost.
     fn limit_arbitration(&mut self) {
         if self.is_quorate(self.now) {
+            self.arbiter.futile = 0;
             self.arbiter.told_needed = false;
         }
         let Phase::Arbitrating { since, .. } = self.arbiter.phase else { return };
@@ -475,7 +488,6 @@ impl Engine {
         let Some(hosted) = self.arbiter.hosted() else { return };
         let patience = Millis(self.detection().0 * HOSTING_PATIENCE);
         if self.is_quorate(self.now) {
-            self.arbiter.futile = 0;
             return;
         }
         if self.now.since(hosted.since.max(self.lease().unwrap_or(hosted.since))) < patience {

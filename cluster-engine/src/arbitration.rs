@@ -33,6 +33,9 @@ impl Engine {
         if self.rejoining.is_some() {
             return Intent::Leave("this node rejoins another lineage");
         }
+        if self.is_pruned(self.config.node) {
+            return Intent::Leave("this node is not among those that go on");
+        }
         if self.is_leaving() && self.arbiter.hosted().is_none() {
             return Intent::Leave("the service stops");
         }
@@ -93,12 +96,24 @@ impl Engine {
 
     /// Would there be no quorum without the vote of the witness?
     pub(crate) fn counts_on_witness(&self, state: &ClusterState) -> bool {
-        standing(&state.votes_in_force(), &self.reachable(), WitnessAccess::Unreachable) != Standing::Keeps
+        // A node that has left still counts as reachable for a while.
+        let mut members = self.reachable();
+        members.retain(|id| {
+            *id == self.config.node || state.nodes.get(id).is_some_and(|node| node.state != NodeState::Down)
+        });
+        standing(&state.votes_in_force(), &members, WitnessAccess::Unreachable) != Standing::Keeps
+    }
+
+    /// This node, and those that it reaches and that would vote in an election.
+    pub(crate) fn electors(&self) -> VecSet<NodeId> {
+        let mut electors = self.reachable();
+        electors.retain(|id| !self.connectivity.is_prevented(*id));
+        electors
     }
 
     /// There is none: fight for the witness where exactly its vote is missing.
     fn intent_without_quorum(&self, state: &ClusterState) -> Intent {
-        let part = self.reachable();
+        let part = self.electors();
         let votes = state.votes_in_force();
         let access = if self.arbiter.hosted().is_some() { WitnessAccess::Owned } else { WitnessAccess::Reachable };
         match standing(&votes, &part, access) {
@@ -142,7 +157,7 @@ impl Engine {
         let state = self.state();
         let is_needed = state.quorum.witness.is_some()
             && !self.is_quorate(self.now)
-            && standing(&state.votes_in_force(), &self.reachable(), WitnessAccess::Reachable) == Standing::NeedsWitness;
+            && standing(&state.votes_in_force(), &self.electors(), WitnessAccess::Reachable) == Standing::NeedsWitness;
         let since = self.arbiter.needed_since;
         self.arbiter.needed_since = if is_needed { since.or(Some(self.now)) } else { None };
     }

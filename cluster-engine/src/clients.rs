@@ -44,6 +44,11 @@ impl Engine {
 
     /// The nodes have agreed on what becomes of a request.
     pub(crate) fn finished(&mut self, id: RequestId, outcome: &Result<Answer, Refusal>) {
+        // The engine would propose its own command again at once, and it would panic again.
+        let has_panicked = outcome.as_ref().is_err_and(|refusal| refusal.code == code::ERROR_INTERNAL_ERROR);
+        if has_panicked && self.requests.linger(id, self.now + self.detection()) {
+            return;
+        }
         if let Some(Some(ticket)) = self.requests.finish(id) {
             self.reply(ticket, outcome.clone().map_err(NotDone::Refused));
         }

@@ -54,7 +54,7 @@ impl Engine {
     }
 
     fn may_jump(&self) -> bool {
-        self.state().later.isolated.is_empty() && self.state().former_deadlines().next().is_none()
+        self.state().later.isolated.is_empty()
     }
 
     /// Goes by the middle clock when it has turned out that cluster time is far off.

@@ -74,6 +74,28 @@ pub struct EngineSabotage {
     pub trust_every_clock: bool,
     /// Rolled-back stores are trusted.
     pub believe_everybody: bool,
+    /// A follower measures a granted lease by its own settings alone.
+    pub grant_without_length: bool,
+    /// A leader takes and grants leases once its first entry is committed, applied or not.
+    pub lease_before_apply: bool,
+    /// A node without a vote never campaigns, even if no voter has its entries.
+    pub no_learner_campaign: bool,
+    /// A file share is told of entries that are not yet durable on the leader.
+    pub share_runs_ahead: bool,
+    /// G1: the grant of any one voter extends grace.
+    pub grace_without_majority: bool,
+    /// G2: the leader fences without regard to grace requests on the quorum device.
+    pub ignore_device_grants: bool,
+    /// G2: the leader fences without regard to the grace that nodes have granted.
+    pub ignore_node_grants: bool,
+    /// G2: the leader fences by reports that were made before grace would have ended.
+    pub trust_old_reports: bool,
+    /// G3: votes change although a node that may run something has missed the last change.
+    pub votes_run_ahead: bool,
+    /// A shortened timeout counts although a node that may run something has missed the change.
+    pub forget_timeouts_early: bool,
+    /// Nodes are pruned before the connectivity graph has settled.
+    pub prune_at_once: bool,
     /// After the entry at this index, node 2 has a different cluster time, until the next entry overwrites it.
     pub diverge_at: Option<u64>,
     /// After the entry at this index, the typed configuration of every node differs from the registry.

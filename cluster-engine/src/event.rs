@@ -10,6 +10,8 @@ use crate::NotDone;
 use crate::Notice;
 use crate::Time;
 use crate::call::{EntryPoint, MonitorKey, Status};
+use crate::connectivity::LinkStates;
+use crate::grace::{DeviceRecord, DeviceRecords};
 use crate::links::Missed;
 use crate::membership::Heartbeat;
 use crate::replica::{EntryBody, LogEntry, RaftMessage, Reach, Stored, VoterId, Write};
@@ -98,6 +100,8 @@ pub enum Event {
         epoch: u64,
         /// What the store holds.
         stored: Box<Stored>,
+        /// The last host heartbeat of exactly the previous epoch, read after the epoch was raised.
+        previous_heartbeat: Option<DeviceRecord>,
     },
     /// [`Effect::WitnessTake`] failed; nothing of this round is open.
     WitnessRefused {
@@ -119,6 +123,16 @@ pub enum Event {
         epoch: u64,
         /// The stamp of the effect.
         stamp: Time,
+        /// All that are on the device, read after the effect was issued.
+        grace_requests: Vec<DeviceRecord>,
+    },
+    /// The answer to [`Effect::WitnessPoll`], whose fields it repeats.
+    WitnessPolled {
+        resource: Guid,
+        voter: VoterId,
+        stamp: Time,
+        /// `None`: the device could not be written or read.
+        records: Option<DeviceRecords>,
     },
     /// A check failed or the device cannot be used any more. The driver has closed the store and does nothing for this
     /// epoch any more (R6).
@@ -206,11 +220,18 @@ pub enum Effect {
     /// Check ownership, then send this message as the witness (R3). A message to this node returns as [`Event::Peer`].
     /// Ordered with this epoch's other effects.
     WitnessSend { epoch: u64, to: NodeId, message: PeerMessage },
-    /// Check the ownership and report [`Event::WitnessChecked`] with the same stamp, or [`Event::WitnessLost`].
-    WitnessCheck {
-        epoch: u64,
-        /// Echoed.
+    /// Write this epoch's host heartbeat; *then* check the ownership and read the grace requests. Report
+    /// [`Event::WitnessChecked`] with the heartbeat's stamp, or [`Event::WitnessLost`] if any of the three fails.
+    WitnessCheck { epoch: u64, heartbeat: DeviceRecord },
+    /// Without owning the quorum device, read its records and report [`Event::WitnessPolled`]. Never waits for the other
+    /// effects on the witness.
+    WitnessPoll {
+        /// The quorum resource, which locates the device.
+        resource: Guid,
+        voter: VoterId,
         stamp: Time,
+        /// First write this node's grace request with that stamp, if the device has a store of that voter.
+        requests_grace: bool,
     },
     /// Close the witness's store that this node holds, or is about to take. Nothing is answered.
     WitnessEnd,
@@ -229,6 +250,8 @@ pub enum Effect {
     Updated(Arc<Update>),
     /// The state after an entry or a snapshot; only with [`ApplyMode::Traced`](crate::ApplyMode::Traced).
     Applied(Arc<ClusterState>),
+    /// A bug: the state machine panicked on a command of this entry, which was refused. The service goes on.
+    Panicked { index: u64, message: String },
     /// The service is stopping because of a fault. The process must exit with an error so that its supervisor restarts
     /// it. [`Effect::Stopped`] follows.
     Unwell(String),
@@ -289,6 +312,8 @@ pub enum PeerBody {
     Forgotten { incarnation: u64 },
     /// Nodes that the sender hears on some networks but not another. Sent with a heartbeat; omitted if none.
     Missed(Vec<Missed>),
+    /// Who has lost whom. Sent with every heartbeat.
+    LinkStates(LinkStates),
 }
 
 /// A new leader has to have its first entries with the others before the leases end.
@@ -298,7 +323,7 @@ impl PeerBody {
     /// Is it short, and does the cluster hold together by it?
     pub(crate) fn holds_together(&self) -> bool {
         match self {
-            PeerBody::Heartbeat(_) | PeerBody::Missed(_) | PeerBody::Forgotten { .. } => true,
+            PeerBody::Heartbeat(_) | PeerBody::Missed(_) | PeerBody::LinkStates(_) | PeerBody::Forgotten { .. } => true,
             PeerBody::Raft(message) => {
                 let bytes = |entry: &LogEntry| if let EntryBody::Data(data) = &entry.body { data.len() } else { 0 };
                 message.snapshot.is_none() && message.entries.iter().map(bytes).sum::<usize>() <= SHORT_BYTES

@@ -52,6 +52,11 @@ impl Memory {
         Memory { stores, is_news: false, written: Time(0), told: 0 }
     }
 
+    /// How far a store is known to have applied the log.
+    pub(crate) fn applied(&self, voter: VoterId) -> u64 {
+        self.stores.get(&voter).map_or(0, |known| known.reach.index)
+    }
+
     /// `acknowledged`: how far the store is known to have been, beyond what it said.
     fn judge(&mut self, speaker: Speaker, acknowledged: impl FnOnce() -> Reach) -> Belief {
         let known = self.stores.get(&speaker.voter).copied().unwrap_or_default();
@@ -86,12 +91,21 @@ impl Engine {
         if !self.is_of_this_lineage(from, &message) || !self.believes(from, &message) {
             return;
         }
+        for body in &message.said {
+            if let PeerBody::LinkStates(states) = body {
+                self.receive_link_states(from, states);
+            }
+        }
+        if self.ignores(from) {
+            return;
+        }
+        let voter = message.speaker.voter;
         let has_heard = self.hear_way(from, &message);
         let is_new = |body: &PeerBody| !has_heard || !matches!(body, PeerBody::Heartbeat(_));
-        message.said.into_iter().filter(is_new).for_each(|body| self.hear(from, body));
+        message.said.into_iter().filter(is_new).for_each(|body| self.hear(from, voter, body));
     }
 
-    fn hear(&mut self, from: NodeId, body: PeerBody) {
+    fn hear(&mut self, from: NodeId, voter: VoterId, body: PeerBody) {
         match body {
             PeerBody::Raft(message) if self.arbiter.hosted().is_some_and(|h| h.replica.id() == message.to) => {
                 self.routes.insert(message.from, from);
@@ -108,7 +122,7 @@ impl Engine {
                     );
                 }
             }
-            PeerBody::Heartbeat(beat) => self.heartbeat(from, &beat),
+            PeerBody::Heartbeat(beat) => self.heartbeat(from, voter, &beat),
             PeerBody::Proposals(proposals) => {
                 if self.is_leader() {
                     self.queue.take_in(proposals);
@@ -119,8 +133,8 @@ impl Engine {
                 let _ = self.asked_to_read(from, incarnation, number);
             }
             PeerBody::ReadAnswered { incarnation, number, index } => self.read_answered(incarnation, number, index),
-            // Of the way; or to an earlier life of this node.
-            PeerBody::Missed(_) | PeerBody::Forgotten { .. } => {}
+            // Handled before the others; or addressed to an earlier incarnation of this node.
+            PeerBody::Missed(_) | PeerBody::LinkStates(_) | PeerBody::Forgotten { .. } => {}
         }
     }
 
@@ -138,7 +152,11 @@ impl Engine {
         // What was acknowledged in a term that is over may have been replaced since.
         let acknowledged = leading.filter(|(term, matched)| *matched > 0 && speaker.began.term <= *term);
         let acknowledged = || acknowledged.map_or(Reach::default(), |(term, index)| Reach { term, index });
+        let applied = self.memory.applied(speaker.voter);
         let belief = self.memory.judge(speaker, acknowledged);
+        if self.memory.applied(speaker.voter) > applied {
+            self.grace.node_progressed(from, self.now);
+        }
         if belief == Belief::Believed || self.config.sabotage.believe_everybody {
             return true;
         }

@@ -6,7 +6,7 @@ use crate::event::PeerBody;
 use crate::membership::fence_length;
 use crate::quorum::Witness;
 use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterId};
-use crate::state::{Command, LogBatch, NodeState};
+use crate::state::{Command, LogBatch, NodeState, Removal};
 use crate::{Millis, Time};
 
 /// Leadership is handed over at most so many times within a detection time.
@@ -19,6 +19,9 @@ pub(crate) struct Duties {
     down: clusreg::VecMap<NodeId, u64>,
     fence: clusreg::VecMap<NodeId, u64>,
     links: Option<u64>,
+    former_timeouts: Option<u64>,
+    /// The entry that last shortened a timeout, and since when all nodes are known to have applied it.
+    timeouts_applied: Option<(u64, Time)>,
     /// When the next node is to be declared down or fenced, unless it is heard before.
     pub(crate) next_verdict: Option<Time>,
     /// When leadership was last handed over: not again at once, so that two voters never play ball with it.
@@ -37,8 +40,13 @@ impl Duties {
 
     /// Everything that was asked for, when leadership ends.
     fn take_all(&mut self) -> Vec<u64> {
-        let Duties { tick, down, fence, links, next_verdict: _, handed_over: _ } = std::mem::take(self);
-        tick.into_iter().chain(links).chain(down.into_values()).chain(fence.into_values()).collect()
+        let Duties { tick, down, fence, links, former_timeouts, .. } = std::mem::take(self);
+        [tick, links, former_timeouts]
+            .into_iter()
+            .flatten()
+            .chain(down.into_values())
+            .chain(fence.into_values())
+            .collect()
     }
 }
 
@@ -59,6 +67,7 @@ impl Engine {
         self.watch_deadlines();
         self.watch_nodes();
         self.watch_links();
+        self.forget_former_timeouts();
         self.keep_voters();
         self.propose();
         // The witness leads where it alone has a vote; elsewhere only until a node can.
@@ -85,11 +94,11 @@ impl Engine {
     /// Declares silent nodes down, and fenced when that is certain.
     fn watch_nodes(&mut self) {
         // Without contact to a majority a leader knows nothing of who is alive: it may just have woken up.
-        if !self.is_quorate(self.now) {
+        let me = self.config.node;
+        if !self.is_quorate(self.now) || self.is_pruned(me) {
             return;
         }
-        let me = self.config.node;
-        let (detection, fence) = (self.detection(), fence_length(self.state().longest_detection()));
+        let fence = fence_length(self.state().longest_grace_timeout());
         let past = self.past_contact();
         let mut commands = Vec::new();
         let mut next: Option<Time> = None;
@@ -104,15 +113,18 @@ impl Engine {
             let heard = self.membership.last_heard(id).unwrap_or(self.membership.started());
             match node.state {
                 NodeState::Up | NodeState::Joining => {
-                    if has_come(heard + detection) && !self.is_asked(self.duties.down.get(&id)) {
-                        commands.push((id, Command::NodeDown { node: id, incarnation }));
+                    let is_pruned = self.is_pruned(id);
+                    if (is_pruned || has_come(self.node_deadline(id))) && !self.is_asked(self.duties.down.get(&id)) {
+                        let removal = Removal { is_pruned, is_logged: self.connectivity.logged_down.contains(id) };
+                        commands.push((id, Command::NodeDown { node: id, incarnation, removal }));
                     }
                 }
                 NodeState::Down if node.fenced => {}
                 NodeState::Down => {
                     // The lease of a life that has ended is still in force for what its monitors run.
-                    let last_proof = past.map(|past| past.max(heard));
-                    let is_safe = last_proof.is_some_and(|t| has_come(t + fence));
+                    let last_proof = past.and_then(|past| self.last_proof(id, past.max(heard)));
+                    let is_safe = self.connectivity.has_self_fenced(id, incarnation)
+                        || last_proof.is_some_and(|t| has_come(t + fence));
                     if (is_safe || self.config.sabotage.no_fence_delay) && !self.is_asked(self.duties.fence.get(&id)) {
                         commands.push((id, Command::NodeFenced { node: id, incarnation, down_at }));
                     }
@@ -136,6 +148,23 @@ impl Engine {
         }
         if let Some(lost) = self.news_of_links() {
             self.duties.links = self.requests.add(Command::LinksChanged { lost }, None, None);
+        }
+    }
+
+    /// A timeout that was shortened stops counting once every node that may run something has applied the change, and the
+    /// leases and grace of before that have expired (`state/former`).
+    fn forget_former_timeouts(&mut self) {
+        let Some(index) = self.state().forgettable_timeouts() else { return };
+        if !self.all_have_applied(index) && !self.config.sabotage.forget_timeouts_early {
+            self.duties.timeouts_applied = None;
+            return;
+        }
+        let since = self.duties.timeouts_applied.filter(|(of, _)| *of == index).map_or(self.now, |(_, since)| since);
+        self.duties.timeouts_applied = Some((index, since));
+        let have_expired = self.now.since(since) >= fence_length(self.state().longest_grace_timeout());
+        if have_expired && !self.is_asked(self.duties.former_timeouts.as_ref()) {
+            self.duties.timeouts_applied = None;
+            self.duties.former_timeouts = self.requests.add(Command::ForgetFormerTimeouts { index }, None, None);
         }
     }
 
@@ -202,6 +231,13 @@ impl Engine {
             // Refused when it is under way already.
             let _ = leading.transfer(best);
         }
+    }
+
+    /// Makes `node` the leader, if this one leads and that one has a vote. For tests that nothing depends on who leads.
+    #[doc(hidden)]
+    pub fn transfer_leadership(&mut self, node: NodeId) -> bool {
+        let voter = self.state().nodes.get(&node).map(|node| node.voter);
+        voter.zip(self.leading_mut()).is_some_and(|(voter, leading)| leading.transfer(voter).is_ok())
     }
 
     /// Sends this node's waiting requests to whoever leads.

@@ -4,7 +4,8 @@
 //! has the newest log: the witness then wins the election and transfers leadership to its host's voter.
 
 use crate::engine::Engine;
-use crate::replica::Replica;
+use crate::quorum::Witness;
+use crate::replica::{Replica, VoterId};
 use crate::{Component, Level};
 
 impl Engine {
@@ -21,11 +22,32 @@ impl Engine {
         own.into_iter().chain(witness).max_by_key(|r| r.term())
     }
 
-    /// This node leads and has committed an entry of its term: only then does it know all that is committed, and what it says
-    /// of leases and of the past counts.
+    /// This node leads and has applied an entry of its term. Only then is its state current, with the heartbeat settings by
+    /// which leases are measured. When it leads through the witness, its own replica may be far behind what is committed.
     pub(crate) fn may_grant(&self) -> bool {
-        let committed = self.leading().map(Replica::committed);
-        self.led_from.is_some_and(|first| committed.is_some_and(|committed| committed >= first))
+        let Some((first, leading)) = self.led_from.zip(self.leading()) else { return false };
+        leading.committed() >= first && (self.state().applied >= first || self.config.sabotage.lease_before_apply)
+    }
+
+    /// A file share refuses its vote to a log that is shorter than the one it was told of, and has no entries to pass on. If
+    /// those are only on a node that has lost its vote, no voter can be elected. So after a detection time without a leader
+    /// such a node campaigns, to replicate its log and resign.
+    pub(crate) fn campaign_if_stranded(&mut self) {
+        let is_leaderless = self.leader().is_none() && !self.is_quorate(self.now);
+        if !is_leaderless || self.share_voter().is_none() || self.config.sabotage.no_learner_campaign {
+            self.learner_campaign_at = None;
+            return;
+        }
+        let next = self.now + self.detection();
+        if *self.learner_campaign_at.get_or_insert(next) <= self.now {
+            self.learner_campaign_at = Some(next);
+            self.replica.campaign_as_learner();
+        }
+    }
+
+    /// The witness's voter, if that is a file share.
+    pub(crate) fn share_voter(&self) -> Option<VoterId> {
+        self.state().quorum.witness.as_ref().filter(|witness| witness.kind == Witness::FileShare).map(|w| w.voter)
     }
 
     /// Notices that leadership came or went.
@@ -41,7 +63,7 @@ impl Engine {
         }
         self.enter_term();
         if let Some((_, led_in)) = self.led {
-            self.membership.stepped_down(led_in, self.now);
+            self.membership.stepped_down(led_in, self.granted_contact);
         }
         self.led = present;
         self.has_granted = false;
@@ -57,7 +79,7 @@ impl Engine {
             // The last entry of its log is the empty one that a new leader appends, or comes after it.
             self.led_from = self.leading().map(Replica::last_index);
             let how = if voter == self.config.voter { "" } else { " by the witness that it hosts" };
-            self.note(Level::Information, Component::Gum, format!("This node leads{how}, term {term}."));
+            self.note(Level::Debug, Component::Gum, format!("This node leads{how}, term {term}."));
         } else {
             self.time_base = None;
             self.led_from = None;

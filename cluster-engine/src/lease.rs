@@ -27,7 +27,7 @@ pub(crate) struct Beats {
     /// Everybody.
     pub(crate) to_all: bool,
     /// Those who asked for an answer.
-    answers: VecSet<NodeId>,
+    pub(crate) answers: VecSet<NodeId>,
 }
 
 /// Which node each voter belongs to. It is asked all the time and changes hardly ever.
@@ -62,11 +62,11 @@ impl Engine {
         }
         self.enter_term();
         let contact = self.contact();
+        self.granted_contact = self.granted_contact.max(contact.unwrap_or_default());
         if !to_all {
             return answers.into_iter().for_each(|to| self.send_beat(to, false, contact));
         }
-        self.miss_members();
-        let wants_answer = self.is_leader();
+        let wants_answer = self.is_leader() || self.requests_grace();
         let others: Vec<NodeId> = self.state().nodes.keys().copied().filter(|n| *n != self.config.node).collect();
         for to in answers.into_iter().filter(|to| !others.contains(to)).collect::<Vec<_>>() {
             self.send_beat(to, false, contact);
@@ -88,7 +88,15 @@ impl Engine {
             self.say(to, PeerBody::Missed(missed));
         }
         let beat = self.membership.heartbeat(to, self.now, wants_answer, contact, committed, witness);
-        self.say(to, PeerBody::Heartbeat(Heartbeat { clock: self.clock(), ..beat }));
+        let lease_length = if self.config.sabotage.grant_without_length {
+            Millis(u32::MAX.into())
+        } else {
+            lease_length(self.detection())
+        };
+        let grace = self.grace_beat(to);
+        self.say(to, PeerBody::LinkStates(self.link_states(to)));
+        let beat = Heartbeat { clock: self.clock(), lease_length, is_ack: is_to_leader, grace, ..beat };
+        self.say(to, PeerBody::Heartbeat(beat));
     }
 
     fn is_lease_old(&self) -> bool {
@@ -96,13 +104,16 @@ impl Engine {
         self.membership.granted_until().is_none_or(|until| until < self.now + Millis(length - length / OLD_LEASE))
     }
 
-    pub(crate) fn heartbeat(&mut self, from: NodeId, beat: &Heartbeat) {
+    pub(crate) fn heartbeat(&mut self, from: NodeId, voter: VoterId, beat: &Heartbeat) {
         self.enter_term();
-        self.hears_again(from, beat.incarnation);
+        self.log_reconnection(from, beat.incarnation);
+        self.receive_grace_beat(from, voter, beat);
         let leader = self.leader();
         let t1 = lease_length(self.detection());
         self.is_acknowledged = true;
-        self.membership.hear(from, beat, leader, t1, self.now);
+        if let Some(proof) = self.membership.hear(from, beat, leader, t1, self.now) {
+            self.grace.follow_lease(proof, self.grace_timeout().min(beat.grace.timeout));
+        }
         if beat.wants_answer {
             self.beats.answers.insert(from);
         }
@@ -112,7 +123,7 @@ impl Engine {
     pub(crate) fn enter_term(&mut self) {
         let term = self.term();
         let led = self.led.is_some_and(|(_, led_in)| led_in < term);
-        self.membership.enter_term(term, led, self.now);
+        self.membership.enter_term(term, led, self.granted_contact);
     }
 
     fn witness_beat(&self) -> Option<WitnessBeat> {
@@ -122,11 +133,12 @@ impl Engine {
             voter: hosted.replica.id(),
             term: hosted.replica.term(),
             checked_age: hosted.checked.map(|at| self.now.since(at)),
-            past_ack_age: self.now.since(self.membership.past_ack().max(hosted.since)),
+            past_ack_age: self.now.since(self.membership.past_ack().max(hosted.previous_ack)),
+            grants: self.device_grants(),
         })
     }
 
-    /// This node leads and has committed an entry of its term: the latest time at which a majority obeyed it.
+    /// This node leads and has applied an entry of its term: the latest time at which a majority obeyed it.
     pub(crate) fn contact(&self) -> Option<Time> {
         let voters = &self.leading().filter(|_| self.may_grant())?.voters().voters;
         let mut acks = Vec::with_capacity(voters.len());
@@ -169,7 +181,7 @@ impl Engine {
             return Some(self.membership.past_ack());
         }
         if let Some(hosted) = self.arbiter.hosted().filter(|h| h.replica.id() == voter) {
-            let taken = if self.config.sabotage.forget_takeover { Time(0) } else { hosted.since };
+            let taken = if self.config.sabotage.forget_takeover { Time(0) } else { hosted.previous_ack };
             return Some(self.membership.past_ack().max(taken));
         }
         let node = self.homes.of(voter);
@@ -202,7 +214,7 @@ impl Engine {
     /// Is this node in contact with that one?
     pub(crate) fn is_reachable(&self, id: NodeId) -> bool {
         let is_recent = |at: Time| self.now.since(at) < self.detection();
-        id == self.config.node || self.membership.last_heard(id).is_some_and(is_recent)
+        id == self.config.node || self.membership.last_heard(id).is_some_and(is_recent) && !self.ignores(id)
     }
 
     /// Where the witness votes, as far as this node knows: the node and the epoch.
@@ -211,7 +223,7 @@ impl Engine {
         if let Some(hosted) = self.arbiter.hosted() {
             return Some((self.config.node, hosted.epoch));
         }
-        let seen = self.membership.witness()?;
+        let seen = self.membership.witness().filter(|seen| !self.ignores(seen.host))?;
         (self.now.since(seen.heard) < self.detection()).then_some((seen.host, seen.epoch))
     }
 

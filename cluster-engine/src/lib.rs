@@ -19,7 +19,8 @@
 //! | `leadership` | through which voter this node leads |
 //! | `cluster_time` | entry timestamps |
 //! | `lease` | majority contact and leases |
-//! | `wires` | members that cannot reach each other |
+//! | `grace` | how resources keep running while there is no leader |
+//! | `connectivity` | who hears whom, and who is pruned |
 //! | `links` | routes to other nodes over several networks |
 //! | `arbitration` | where the witness should be |
 //! | `arbiter` | arbitrating for the quorum device |
@@ -41,9 +42,11 @@ pub mod call;
 mod clients;
 mod cluster_time;
 mod config;
+mod connectivity;
 mod engine;
 mod event;
 mod executor;
+mod grace;
 mod hang;
 mod hearing;
 mod id;
@@ -66,15 +69,16 @@ mod siblings;
 pub mod state;
 mod ticks;
 mod voters;
-mod wires;
 mod witness;
 
 pub use clients::CLIENT_TIMEOUT;
 pub use cluster_api::codes::win32 as code;
 pub use cluster_api::{Guid, Level, Millis, NodeId, NotDone, Refusal, Time};
 pub use config::{ApplyMode, EngineConfig, EngineSabotage};
+pub use connectivity::LinkStates;
 pub use engine::Engine;
 pub use event::{Effect, Event, PeerBody, PeerMessage, Speaker};
+pub use grace::{DeviceRecord, DeviceRecords, GraceBeat, GrantAges};
 pub use id::{Lineage, RequestId};
 pub use links::Missed;
 pub use notice::{ArbitrationStep, Change, Component, LogPlace, Notice, Processes, Subject};

@@ -83,7 +83,7 @@ impl Engine {
 
     /// For how long heartbeats of a node have come elsewhere and not on this network.
     fn silence(&self, node: NodeId, network: Guid) -> Millis {
-        let silence = |heard: &Heard| Some(heard.last?.1.since(*heard.missing.get(&network)?));
+        let silence = |heard: &Heard| Some(heard.last.as_ref()?.1.since(*heard.missing.get(&network)?));
         self.links.heard.get(&node).and_then(silence).unwrap_or_default()
     }
 
@@ -104,7 +104,7 @@ impl Engine {
     /// another way before.
     pub(crate) fn hear_way(&mut self, from: NodeId, message: &PeerMessage) -> bool {
         let beat =
-            message.said.iter().find_map(|body| if let PeerBody::Heartbeat(beat) = body { Some(*beat) } else { None });
+            message.said.iter().find_map(|body| if let PeerBody::Heartbeat(beat) = body { Some(beat) } else { None });
         let Some((network, beat)) = message.way.zip(beat).filter(|_| from != self.config.node) else { return false };
         let missed =
             message.said.iter().find_map(|body| if let PeerBody::Missed(all) = body { Some(all) } else { None });
@@ -112,13 +112,13 @@ impl Engine {
         let ways: Vec<Guid> = self.ways(from).map(|network| network.id).collect();
         let (now, detection) = (self.now, self.detection());
         let heard = self.links.heard.entry(from).or_default();
-        let has_heard = heard.last.is_some_and(|(last, _)| last == beat);
+        let has_heard = heard.last.as_ref().is_some_and(|(last, _)| last == beat);
         if !has_heard {
-            if heard.last.is_none_or(|(_, at)| now.since(at) >= detection) {
+            if heard.last.as_ref().is_none_or(|(_, at)| now.since(*at) >= detection) {
                 // It was away: every way gets the same chance.
                 heard.missing.clear();
             }
-            heard.last = Some((beat, now));
+            heard.last = Some((beat.clone(), now));
             heard.missing.retain(|network, _| ways.contains(network));
             for way in ways {
                 heard.missing.entry(way).or_insert(now);

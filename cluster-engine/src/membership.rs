@@ -5,39 +5,42 @@
 //! for an election. The leader declares a node down once it has been silent for the *detection* time, SameSubnetDelay
 //! times SameSubnetThreshold (reference 7.2).
 //!
-//! A node's resources may run only while it holds a **lease**: proof that a majority of voters followed its leader at
+//! A node may start resources only while it holds a **lease**: proof that a majority of voters followed its leader at
 //! most T1 ago. Their groups start elsewhere `T2 > T1` after the last moment such a proof could have been issued. So a
 //! group never runs twice, whatever the network does, provided clocks run at about the same rate:
 //!
 //! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is measured on one clock.
-//! 2. A response to the leader, in the leader's term, is an *acknowledgement*. The leader's **contact** is its latest
-//!    timestamp that a majority (itself included) has acknowledged. Its own lease ends at contact + T1.
+//! 2. A response from a node that follows the leader, in the leader's term, is an *acknowledgement*. The leader's
+//!    **contact** is its latest timestamp that a majority (itself included) has acknowledged. Its own lease ends at
+//!    contact + T1.
 //! 3. The leader sends each node the age that its contact had when that node was last heard. The node's lease ends at
 //!    (its echoed timestamp) - age + T1. That timestamp precedes the hearing, so this lease never outlasts the leader's.
+//!    T1 is the shorter of the leader's and the node's: a node that was away may have missed that it was shortened.
 //! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a majority stopped
 //!    acknowledging it. So each node also reports the age of the last heartbeat it acknowledged from an earlier leader.
 //!    The newest among a majority is the latest possible past contact.
 //! 5. A lease alone does not make the state current. A node whose lease lapsed may have been declared down in entries
 //!    it has not seen. So a grant carries the leader's commit index, and after a lapse nothing starts until that index
-//!    is applied. The leader grants nothing until it has committed an entry in its own term.
-//! 6. A silent node is therefore certain to have stopped everything by max(past contact, last heard) + T1. The leader
-//!    waits for T2.
+//!    is applied. The leader takes and grants no lease until it has applied an entry of its own term.
+//! 6. A silent node therefore has no lease after max(past contact, last heard) + T1. Its resources may go on a little longer,
+//!    or for as long as a majority grants that (`grace`). The leader waits for T2 after the last such grant.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
+use crate::grace::{GraceBeat, GrantAges};
 use crate::replica::VoterId;
 use crate::{Millis, Time};
 
-/// T2 exceeds T1 by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow for resource termination and clock
+/// T2 exceeds the grace timeout by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow for resource termination and clock
 /// drift.
-pub const FENCE_MARGIN_PERCENT: u64 = 20;
-/// The least difference between T1 and T2.
+pub const FENCE_MARGIN_PERCENT: u64 = 10;
+/// The least difference between the grace timeout and T2.
 pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 
 /// The periodic message between nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
     /// The sender's incarnation.
     pub incarnation: u64,
@@ -54,16 +57,21 @@ pub struct Heartbeat {
     pub echo: Option<(u64, Time)>,
     /// From a leader: how much older its contact with a majority is than the arrival of the heartbeat that it echoes.
     pub contact_age: Option<Millis>,
+    /// T1 by the sender's settings: a lease that it grants is no longer.
+    pub lease_length: Millis,
+    /// The sender follows the receiver, and will report this heartbeat in `past_ack_age`. Only then is it an acknowledgement.
+    pub is_ack: bool,
     /// From a leader: everything up to this log index is committed.
     pub committed: u64,
     /// The age of the newest heartbeat that the sender acknowledged to a leader of a term before `term`.
     pub past_ack_age: Millis,
     /// The witness, when the sender hosts it.
     pub witness: Option<WitnessBeat>,
+    pub grace: GraceBeat,
 }
 
 /// A node's report on the witness that it hosts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessBeat {
     /// Its ownership epoch. If two nodes claim to host it, the higher wins.
     pub epoch: u64,
@@ -73,6 +81,8 @@ pub struct WitnessBeat {
     pub checked_age: Option<Millis>,
     /// The age of its last possible acknowledgement to a leader of an earlier term.
     pub past_ack_age: Millis,
+    /// The grace requests on the device, as of that check.
+    pub grants: GrantAges,
 }
 
 /// What is known of a witness that another node hosts.
@@ -134,16 +144,15 @@ pub fn lease_length(detection: Millis) -> Millis {
 
 /// T2: how long after the last possible proof its groups are started elsewhere.
 #[must_use]
-pub fn fence_length(detection: Millis) -> Millis {
-    let margin = Millis(detection.0 * FENCE_MARGIN_PERCENT / 100).max(FENCE_MARGIN_MIN);
-    Millis(detection.0 + margin.0)
+pub fn fence_length(grace_timeout: Millis) -> Millis {
+    let margin = Millis(grace_timeout.0 * FENCE_MARGIN_PERCENT / 100).max(FENCE_MARGIN_MIN);
+    Millis(grace_timeout.0 + margin.0)
 }
 
-/// How long a resource may take to terminate when the lease has run out, before its monitor is killed: half of the time
-/// between T1 and T2.
+/// How long a resource may take to terminate when grace has run out, before its monitor is killed: half of the fence margin.
 #[must_use]
-pub fn terminate_grace(detection: Millis) -> Millis {
-    Millis((fence_length(detection).0 - lease_length(detection).0) / 2)
+pub fn terminate_grace(grace_timeout: Millis) -> Millis {
+    Millis((fence_length(grace_timeout).0 - grace_timeout.0) / 2)
 }
 
 /// The latest of the known timestamps that a majority of `voters` voters has acknowledged.
@@ -179,9 +188,9 @@ impl Membership {
         }
     }
 
-    /// Enters a term; acknowledgements from earlier terms no longer count. `led`: this node was the leader, and so
-    /// acknowledged itself, until now.
-    pub fn enter_term(&mut self, term: u64, led: bool, now: Time) {
+    /// Enters a term; acknowledgements from earlier terms no longer count. `led`: this node was the leader, and
+    /// `granted` is the newest contact from which it granted a lease.
+    pub fn enter_term(&mut self, term: u64, led: bool, granted: Time) {
         if term <= self.term {
             return;
         }
@@ -190,7 +199,7 @@ impl Membership {
             self.my_past_ack = self.my_past_ack.max(at);
         }
         if led {
-            self.my_past_ack = self.my_past_ack.max(now);
+            self.my_past_ack = self.my_past_ack.max(granted);
         }
         if let Some(witness) = &mut self.witness {
             witness.acked = None;
@@ -202,7 +211,8 @@ impl Membership {
         }
     }
 
-    /// The heartbeat for a node. `contact`: when this node leads, its contact.
+    /// The heartbeat for a node. `contact`: when this node leads, its contact. As it is, it acknowledges nothing and grants a
+    /// lease of length 0.
     #[must_use]
     pub fn heartbeat(
         &self,
@@ -221,14 +231,25 @@ impl Membership {
             term: self.term,
             echo: self.peers.get(&to).and_then(|p| Some((p.incarnation, p.stamp?))),
             contact_age: contact.map(|contact| self.last_heard(to).unwrap_or(now).since(contact)),
+            lease_length: Millis(0),
+            is_ack: false,
             committed,
             past_ack_age: now.since(self.past_ack()),
             witness,
+            grace: GraceBeat::default(),
         }
     }
 
-    /// Handles a heartbeat. `leader` is the leader known to this node in its current term.
-    pub fn hear(&mut self, from: NodeId, beat: &Heartbeat, leader: Option<NodeId>, t1: Millis, now: Time) {
+    /// Handles a heartbeat. `leader` is the leader known to this node in its current term. If the heartbeat grants a
+    /// lease, returns the local time from which that counts.
+    pub fn hear(
+        &mut self,
+        from: NodeId,
+        beat: &Heartbeat,
+        leader: Option<NodeId>,
+        t1: Millis,
+        now: Time,
+    ) -> Option<Time> {
         let peer = self.peers.entry(from).or_default();
         if peer.incarnation != beat.incarnation {
             *peer = Peer { incarnation: beat.incarnation, ..Peer::default() };
@@ -238,16 +259,19 @@ impl Membership {
         peer.clock = beat.clock;
         // An echo of a stamp that this life did not send proves nothing.
         let echo = beat.echo.filter(|(life, sent)| *life == self.incarnation && *sent <= now).map(|(_, sent)| sent);
+        // A node that has given up on its leader still answers in the same term, but keeps no record of that.
+        let acked = echo.filter(|_| beat.is_ack);
         if beat.term == self.term {
             peer.past_ack = Some(now - beat.past_ack_age);
-            peer.acked = peer.acked.max(echo);
+            peer.acked = peer.acked.max(acked);
         }
-        self.hear_witness(from, beat, echo, now);
-        if let (Some(age), Some(echo), true) = (beat.contact_age, echo, leader == Some(from)) {
-            let until = Time((echo.0 + t1.0).saturating_sub(age.0));
-            self.granted_until = self.granted_until.max(Some(until));
-            self.granted_index = self.granted_index.max(beat.committed);
-        }
+        self.hear_witness(from, beat, acked, now);
+        // After a cut the grant can arrive before the replica knows who leads.
+        let is_leader = leader == Some(from) || beat.term >= self.term;
+        let (age, echo) = beat.contact_age.zip(echo).filter(|_| is_leader)?;
+        self.granted_until = self.granted_until.max(Some(echo + t1.min(beat.lease_length) - age));
+        self.granted_index = self.granted_index.max(beat.committed);
+        (age.0 <= echo.0).then(|| echo - age)
     }
 
     /// Records an acknowledgement sent to the current term's leader. It covers that leader's last heartbeat, so it
@@ -258,20 +282,20 @@ impl Membership {
         }
     }
 
-    /// This node led in `term` until now, and acknowledged itself. It may stay in that term: a leader that finds no
-    /// majority steps down without a new one.
-    pub fn stepped_down(&mut self, term: u64, now: Time) {
+    /// This node led in `term`, and granted leases from contact up to `granted`. It may stay in that term: a leader that
+    /// finds no majority steps down without a new one.
+    pub fn stepped_down(&mut self, term: u64, granted: Time) {
         if term < self.term {
-            self.my_past_ack = self.my_past_ack.max(now);
+            self.my_past_ack = self.my_past_ack.max(granted);
         } else {
-            self.my_ack = Some((term, now));
+            self.my_ack = Some((term, granted));
         }
     }
 
     /// What a heartbeat says of the witness: it is where the highest epoch is, and whoever hosted it and says no more that
     /// it does, hosts it no more.
     fn hear_witness(&mut self, from: NodeId, beat: &Heartbeat, echo: Option<Time>, now: Time) {
-        let Some(said) = beat.witness else {
+        let Some(said) = &beat.witness else {
             if self.witness.is_some_and(|w| w.host == from) {
                 self.witness = None;
             }
@@ -365,6 +389,12 @@ impl Membership {
         self.peers.get(&node).and_then(|p| p.heard)
     }
 
+    /// Of a node's last heartbeat: its incarnation, its stamp, and the local time of its arrival.
+    #[must_use]
+    pub fn last_heartbeat(&self, node: NodeId) -> Option<(u64, Time, Time)> {
+        self.peers.get(&node).and_then(|p| Some((p.incarnation, p.stamp?, p.heard?)))
+    }
+
     /// The estimated current wall-clock times of nodes heard within `recent`.
     pub fn clocks(&self, now: Time, recent: Millis) -> impl Iterator<Item = Time> {
         let clock = move |peer: &Peer| {
@@ -395,6 +425,37 @@ mod tests {
     fn past_ack(membership: &mut Membership, term: u64) -> Time {
         membership.enter_term(term, false, Time(9_000));
         membership.past_ack()
+    }
+
+    /// n1 and n2 in one term, after n2 has heard a heartbeat that n1 sent at 2,000.
+    fn pair() -> (Membership, Membership) {
+        let [mut one, mut two] = [1, 2].map(|incarnation| Membership::new(incarnation, Time(1_000)));
+        one.enter_term(7, false, Time(1_000));
+        two.enter_term(7, false, Time(1_000));
+        let beat = one.heartbeat(NodeId(2), Time(2_000), true, None, 0, None);
+        two.hear(NodeId(1), &beat, None, Millis(1_000), Time(2_001));
+        (one, two)
+    }
+
+    #[test]
+    fn an_answer_is_an_acknowledgement_only_if_its_sender_follows() {
+        for (is_ack, expected) in [(true, Some(Time(2_000))), (false, None)] {
+            let (mut leader, follower) = pair();
+            let answer = Heartbeat { is_ack, ..follower.heartbeat(NodeId(1), Time(2_001), false, None, 0, None) };
+            leader.hear(NodeId(2), &answer, Some(NodeId(1)), Millis(1_000), Time(2_002));
+            assert_eq!(leader.acked(NodeId(2)), expected);
+        }
+    }
+
+    #[test]
+    fn a_lease_has_the_shorter_length_of_leader_and_follower() {
+        for (of_leader, of_follower) in [(1_000, 20_000), (20_000, 1_000)] {
+            let (mut follower, leader) = pair();
+            let grant = leader.heartbeat(NodeId(1), Time(2_001), false, Some(Time(2_001)), 0, None);
+            let grant = Heartbeat { lease_length: Millis(of_leader), ..grant };
+            follower.hear(NodeId(2), &grant, Some(NodeId(2)), Millis(of_follower), Time(2_002));
+            assert_eq!(follower.granted_until(), Some(Time(3_000)));
+        }
     }
 
     #[test]

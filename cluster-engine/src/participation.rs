@@ -1,6 +1,6 @@
 //! A node's status in the cluster: does it hold a lease, is it a member, is it leaving?
 //!
-//! When the lease expires, the node terminates everything and raises event 1177. On recovery it first reports what it
+//! When the lease expires, the node starts nothing more. When grace ends too (`grace`), it terminates everything and raises event 1177. On recovery it first reports what it
 //! did ([`Command::ResourcesLost`], or a fresh [`Command::NodeStarted`] when it was declared down meanwhile), waits
 //! until that is part of the state, and only then starts anything again. So the state never shows a terminated resource
 //! as running, and nothing is started twice.
@@ -23,6 +23,8 @@ pub(crate) struct Participation {
     has_caught_up: bool,
     /// Something was terminated for want of a lease, and that is not part of the state yet.
     has_lapsed: bool,
+    /// The lease has ended and grace has not, or the lease is back and the state is not current yet.
+    is_in_grace: bool,
     /// When the lease ended that is not back yet.
     lapsed_at: Option<Time>,
     /// The request that tells the others: a start, or what was lost.
@@ -56,6 +58,20 @@ impl Participation {
         self.has_lease && self.has_caught_up && !self.has_lapsed && self.telling.is_none()
     }
 
+    /// Does what runs go on, although nothing may be started?
+    pub(crate) fn is_in_grace(&self) -> bool {
+        self.is_in_grace
+    }
+
+    pub(crate) fn keeps_running(&self) -> bool {
+        self.may_run() || self.is_in_grace
+    }
+
+    /// Will nothing be started until a request is applied that has not been made yet?
+    pub(crate) fn must_report_first(&self) -> bool {
+        self.has_lapsed && self.telling.is_none()
+    }
+
     /// Has it yet to say that the lease was lost, and what still runs?
     pub(crate) fn will_tell(&self) -> bool {
         self.has_lapsed
@@ -73,9 +89,14 @@ impl Engine {
         if self.participation.may_run() {
             self.participation.lapsed_at = None;
         }
-        let holds = self.rejoining.is_none()
-            && (self.is_quorate(self.now) || self.config.sabotage.ignore_lease && self.participation.has_lease);
-        if self.participation.has_lease && !holds {
+        let is_pruned = self.is_pruned(self.config.node);
+        let belongs = self.rejoining.is_none() && !is_pruned;
+        let holds =
+            belongs && (self.is_quorate(self.now) || self.config.sabotage.ignore_lease && self.participation.has_lease);
+        let has_grace = || belongs && self.runs_until().is_some_and(|until| self.now < until);
+        if !holds && self.participation.keeps_running() && has_grace() {
+            self.stay_in_grace();
+        } else if self.participation.has_lease && !holds {
             self.lose_lease();
         } else if !self.participation.has_lease && holds {
             self.participation.has_lease = true;
@@ -86,8 +107,15 @@ impl Engine {
             notice.change = Some(Change::Quorum(true));
             self.push(Effect::Notice(notice.into()));
         }
+        self.participation.has_lapsed |= is_pruned;
         if holds && !self.participation.has_caught_up {
+            // As above, for a lease that comes back during grace.
+            self.keep_earned_lease();
             self.participation.has_caught_up = self.state().applied >= self.must_have_applied();
+            if self.participation.has_caught_up && std::mem::take(&mut self.participation.is_in_grace) {
+                let text = "This node is in contact with a majority again. Its resources were not interrupted.";
+                self.note(Level::Information, Component::Quorum, text);
+            }
         }
         self.tell_unformed(holds);
         if self.participation.telling.is_some_and(|s| !self.requests.is_waiting(s)) {
@@ -97,11 +125,25 @@ impl Engine {
         self.leave();
     }
 
+    fn stay_in_grace(&mut self) {
+        self.participation.has_caught_up = false;
+        if !std::mem::replace(&mut self.participation.is_in_grace, true) {
+            let text =
+                "This node has no contact with a majority. Its resources keep running for now; nothing is started.";
+            self.note(Level::Warning, Component::Quorum, text);
+        }
+        self.log_lost_members(false);
+    }
+
     fn lose_lease(&mut self) {
+        if self.rejoining.is_none() {
+            self.log_lost_members(true);
+        }
         self.participation.has_lease = false;
+        self.participation.is_in_grace = false;
         self.participation.has_caught_up = false;
         if self.participation.lapsed_at().is_none() {
-            self.participation.lapsed_at = Some(self.lease().unwrap_or(self.now).min(self.now));
+            self.participation.lapsed_at = Some(self.runs_until().unwrap_or(self.now).min(self.now));
         }
         let spared = self.executor.going_on(self.state(), &self.licence());
         let ended = match spared.is_empty() {
@@ -111,10 +153,13 @@ impl Engine {
         let mut notice = self.event::<1177>(&[ended]);
         notice.change = Some(Change::Quorum(false));
         let span = self.state().config.heartbeat_span;
-        notice.why = vec![format!(
-            "the last proof of contact is older than {} ms ({span}Delay x {span}Threshold)",
-            self.detection().0
-        )];
+        notice.why = vec![match self.is_pruned(self.config.node) {
+            true => "members must all hear each other, and this node is not among those that go on".to_owned(),
+            false => format!(
+                "the last proof of contact is older than {} ms ({span}Delay x {span}Threshold)",
+                self.detection().0
+            ),
+        }];
         self.push(Effect::Notice(notice.into()));
         if self.executor.is_active() {
             self.participation.has_lapsed = true;
@@ -137,7 +182,7 @@ impl Engine {
         }
         self.participation.has_told_unformed = true;
         let Some(state) = &self.state else { return };
-        let (votes, part) = (state.votes(), self.reachable());
+        let (votes, part) = (state.votes(), self.electors());
         let needed = quorum::needed(&votes);
         let available = part.iter().filter(|id| votes.has_vote(**id)).count();
         let voters: Vec<String> = self.replica.voters().voters.iter().map(|v| state.voter_name(*v)).collect();
@@ -224,20 +269,35 @@ impl Engine {
             me: self.config.node,
             is_member: executor::is_member(self.state(), self.config.node, self.config.incarnation),
             may_run: self.participation.may_run(),
+            is_in_grace: self.participation.is_in_grace,
             now: self.now,
-            terminate_grace: terminate_grace(self.detection()),
+            terminate_grace: terminate_grace(self.grace_timeout()),
             opens: self.arbiter.needs_open(),
             lapsed_at: self.participation.lapsed_at(),
         }
     }
 
-    /// When a monitor's lease expires. A resource whose group may keep running on an isolated node has its own monitor.
+    /// Does this node keep its resources running without quorum, for example while it arbitrates for the witness?
+    #[must_use]
+    pub fn is_in_grace(&self, now: Time) -> bool {
+        self.participation.keeps_running()
+            && !self.is_quorate(now)
+            && self.runs_until().is_some_and(|until| now < until)
+    }
+
+    /// When a monitor's lease expires.
     #[must_use]
     pub fn lease_of(&self, monitor: MonitorKey) -> Option<Time> {
-        let until = self.lease()?;
-        let MonitorKey::Separate(resource) = monitor else { return Some(until) };
+        Some(self.runs_until()? + self.isolation_period(monitor))
+    }
+
+    /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource has its own monitor, which
+    /// also outlives a service that crashes.
+    #[must_use]
+    pub fn isolation_period(&self, monitor: MonitorKey) -> Millis {
+        let MonitorKey::Separate(resource) = monitor else { return Millis(0) };
         let group = self.state().resources.get(&resource).and_then(|r| self.state().groups.get(&r.group));
-        Some(until + group.map_or(Millis(0), |group| self.state().resilience(group)))
+        group.filter(|group| group.owner == self.config.node).map_or(Millis(0), |group| self.state().resilience(group))
     }
 
     /// The service was told to stop.
@@ -312,7 +372,16 @@ impl Engine {
         let others = self.state().up_nodes().iter().any(|n| *n != self.config.node);
         let has_vote = self.replica.voters().voters.contains(&self.config.voter);
         let is_sole = !self.state().config.dynamic_quorum || !others;
-        has_vote && !is_sole && self.now < until
+        // As one of the last three its vote stays. The others then need the witness, so that has to be with one of them.
+        let (state, votes) = (self.state(), self.state().votes());
+        let keeps_vote = is_sole || quorum::rebalance(&votes, &state.up_nodes(), true).has_vote(self.config.node);
+        if !(others && votes.witness_has_vote() && keeps_vote) {
+            return has_vote && !is_sole && self.now < until;
+        }
+        let agreed = state.quorum.witness.as_ref().and_then(|witness| witness.host).map(|host| host.node);
+        let is_handed_over =
+            self.witness_host().is_some_and(|(host, _)| host != self.config.node && Some(host) == agreed);
+        !is_handed_over && self.now < until
     }
 
     fn finish_leaving(&mut self) {

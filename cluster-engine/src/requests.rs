@@ -79,6 +79,14 @@ impl Requests {
         self.waiting.remove(&id.sequence).map(|o| o.ticket)
     }
 
+    /// Lets a request of the engine count as waiting until then, although its outcome is known. False if it is a client's, or
+    /// not this incarnation's.
+    pub(crate) fn linger(&mut self, id: RequestId, until: Time) -> bool {
+        let is_own = id == self.id(id.sequence);
+        let request = self.waiting.get_mut(&id.sequence).filter(|request| is_own && request.ticket.is_none());
+        request.map(|request| request.give_up_at.get_or_insert(until)).is_some()
+    }
+
     /// Takes an own request back. What was sent may still take effect.
     pub(crate) fn withdraw(&mut self, sequence: u64) {
         self.waiting.remove(&sequence);

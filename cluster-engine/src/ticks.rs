@@ -65,10 +65,15 @@ impl Engine {
         if self.next_tick <= self.now {
             self.next_tick = self.now + tick;
         }
-        if is_beat_due {
+        if is_beat_due || ticks > 0 {
+            self.update_connectivity();
+        }
+        if is_beat_due || ticks > 0 && self.is_grace_expiring() {
             self.beat_now();
         }
         self.check_witness();
+        self.poll_witness();
+        self.campaign_if_stranded();
         for report in self.executor.lasting(self.now) {
             self.requests.add(report, None, None);
         }

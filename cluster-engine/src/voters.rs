@@ -10,7 +10,7 @@ use clusreg::VecSet;
 use crate::NodeId;
 use crate::engine::Engine;
 use crate::lease::WitnessHealth;
-use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance_beside};
+use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance};
 use crate::replica::{VoterChange, VoterId, Voters};
 use crate::state::{ClusterState, Node, NodeState};
 use crate::{Component, Level};
@@ -30,20 +30,23 @@ impl Engine {
     pub(crate) fn keep_voters(&mut self) {
         let Some(leading) = self.leading() else { return };
         let (present, leads) = (leading.voters(), leading.id());
-        // A cluster that stops keeps its votes: any majority of them can start it again.
-        let stays = |node: &Node| node.state == NodeState::Up && !node.leaving;
-        if self.state().whole.stopping || !self.state().nodes.values().any(stays) {
-            return;
-        }
         // It is asked for at every step, and the answer is nearly always that nothing is to be changed.
         let state = (leading.applied(), self.state().applied, leads);
         let basis = Basis { state, is_hosted: self.witness_host().is_some(), health: self.witness_health() };
         if self.voters_at_rest == Some(basis) {
             return;
         }
-        let change = self.wanted_change(present, leads, basis);
+        let change = self.wanted_change(present, basis);
+        let moves_a_vote = |change: VoterChange| {
+            matches!(change, VoterChange::Promote(_)) || present.voters.contains(&change.subject())
+        };
+        let must_wait = change.is_some_and(moves_a_vote)
+            && (self.is_cluster_stopping()
+                || !self.are_votes_known()
+                || self.is_link_suspected()
+                || self.is_pruned(self.config.node));
         self.voters_at_rest = change.is_none().then_some(basis);
-        let Some(change) = change else { return };
+        let Some(change) = change.filter(|_| !must_wait) else { return };
         if matches!(change, VoterChange::Demote(id) | VoterChange::Remove(id) if id == leads) {
             return self.hand_over_leadership();
         }
@@ -61,7 +64,13 @@ impl Engine {
         }
     }
 
-    fn wanted_change(&self, present: &Voters, leads: VoterId, basis: Basis) -> Option<VoterChange> {
+    /// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins still gets the log.
+    fn is_cluster_stopping(&self) -> bool {
+        let stays = |node: &Node| node.state == NodeState::Up && !node.leaving;
+        self.state().whole.stopping || !self.state().nodes.values().any(stays)
+    }
+
+    fn wanted_change(&self, present: &Voters, basis: Basis) -> Option<VoterChange> {
         let state = self.state();
         let witness = state.quorum.witness.as_ref();
         let is_hosted = basis.is_hosted;
@@ -81,16 +90,15 @@ impl Engine {
         }
         let has_vote = witness.is_some_and(|w| present.voters.contains(&w.voter));
         let healthy = match basis.health {
-            WitnessHealth::Well => true,
+            WitnessHealth::Well if is_hosted => true,
             // Neither given nor taken.
-            WitnessHealth::Unknown => has_vote,
+            WitnessHealth::Well | WitnessHealth::Unknown => has_vote,
             WitnessHealth::Lost => false,
         };
         let up = state.present_nodes();
         let strangers: Vec<VoterId> = present.voters.iter().filter(|v| !belongs(v)).copied().collect();
         let present_votes = votes_of(state, present);
-        let leader = state.nodes.iter().find(|(_, node)| node.voter == leads).map(|(id, _)| *id);
-        let wanted = target(state, &present_votes, &up, healthy, leader);
+        let wanted = target(state, &present_votes, &up, healthy);
         let change = next_change(&present_votes, &wanted, &up, healthy);
         // A stranger with a vote is absent, or about to be: taking its vote comes first, unless it is the only one.
         if let Some(stranger) = strangers.first().filter(|_| present.voters.len() > 1) {
@@ -125,7 +133,7 @@ fn votes_of(state: &ClusterState, present: &Voters) -> Votes {
 }
 
 /// The votes that should be in force.
-fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: bool, leader: Option<NodeId>) -> Votes {
+fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Votes {
     let configured = state.votes();
     let mut wanted = present.clone();
     for (id, vote) in &mut wanted.nodes {
@@ -141,7 +149,7 @@ fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: b
         return wanted;
     }
     if state.quorum.witness.as_ref().is_some_and(|w| w.is_leaving) {
-        return without_witness(state, &wanted, up, leader).unwrap_or_else(|| present.clone());
+        return without_witness(state, &wanted, up).unwrap_or_else(|| present.clone());
     }
     match state.quorum.model {
         Model::DiskOnly => {
@@ -159,7 +167,7 @@ fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: b
             present.clone()
         }
         Model::NodeMajority | Model::NodeAndDiskMajority | Model::NodeAndFileShareMajority => {
-            let mut wanted = rebalance_beside(&wanted, up, healthy, leader);
+            let mut wanted = rebalance(&wanted, up, healthy);
             // A witness that is not there cannot be given a vote, with dynamic quorum or without.
             if let Some(witness) = &mut wanted.witness
                 && !healthy
@@ -174,14 +182,14 @@ fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: b
 
 /// The votes on the way from one witness to another quorum: those of the nodes alone, whatever comes after. `None`: no node
 /// that is up could vote.
-fn without_witness(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>, leader: Option<NodeId>) -> Option<Votes> {
+fn without_witness(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> Option<Votes> {
     let weighs = |n: &crate::state::Node| n.config.weight == 1;
     let has_weights = state.nodes.values().any(weighs);
     let mut next = Votes { witness: None, ..votes.clone() };
     for (id, vote) in &mut next.nodes {
         vote.weight = !has_weights || state.nodes.get(id).is_some_and(weighs);
     }
-    let mut next = rebalance_beside(&next, up, false, leader);
+    let mut next = rebalance(&next, up, false);
     next.witness = votes.witness.map(|witness| WitnessVote { dynamic: false, ..witness });
     (next.total() > 0).then_some(next)
 }

@@ -14,6 +14,7 @@ use std::collections::VecDeque;
 
 use crate::engine::Engine;
 use crate::event::{Effect, PeerBody};
+use crate::grace::DeviceRecord;
 use crate::quorum::Witness;
 use crate::replica::{
     EntryBody, LogEntry, Out, RaftMessage, Replica, ReplicaConfig, SnapshotImage, Stored, VoterId, Write,
@@ -33,8 +34,10 @@ pub(crate) struct Hosted {
     pub(crate) kind: Witness,
     /// The voter.
     pub(crate) replica: Replica,
-    /// When it was taken over: nobody before can have counted on it after this.
+    /// When it was taken over.
     pub(crate) since: Time,
+    /// The previous host cannot have counted on it after this: its last host heartbeat, or else the takeover (`grace`, G5).
+    pub(crate) previous_ack: Time,
     /// The stamp of the newest check that succeeded.
     pub(crate) checked: Option<Time>,
     /// When a check was asked for last.
@@ -64,7 +67,16 @@ impl Hosted {
         let replica = Replica::start(config, stored).map_err(|error| error.to_string())?;
         // R4: it never goes on in the term that it led before.
         assert!(!replica.is_leader(), "a voter starts as a follower, whatever it was before");
-        Ok(Hosted { epoch, kind, replica, since: now, checked: None, asked: None, incoming: VecDeque::new() })
+        Ok(Hosted {
+            epoch,
+            kind,
+            replica,
+            since: now,
+            previous_ack: now,
+            checked: None,
+            asked: None,
+            incoming: VecDeque::new(),
+        })
     }
 
     /// A message that began on this node, for the next drain.
@@ -172,7 +184,9 @@ impl Engine {
         if is_due {
             hosted.asked = Some(now);
             let epoch = hosted.epoch;
-            self.push(Effect::WitnessCheck { epoch, stamp: now });
+            let (node, incarnation) = (self.config.node, self.config.incarnation);
+            let heartbeat = DeviceRecord { node, incarnation, stamp: now, lacks_majority: self.lacks_majority() };
+            self.push(Effect::WitnessCheck { epoch, heartbeat });
         }
     }
 
@@ -201,11 +215,12 @@ impl Engine {
         }
     }
 
-    pub(crate) fn witness_checked(&mut self, epoch: u64, stamp: Time) {
+    pub(crate) fn witness_checked(&mut self, epoch: u64, stamp: Time, grace_requests: &[DeviceRecord]) {
         let now = self.now;
         if let Some(hosted) = self.arbiter.hosted_mut().filter(|h| h.epoch == epoch && stamp <= now) {
             hosted.checked = hosted.checked.max(Some(stamp));
             self.is_acknowledged = true;
+            self.record_grace_requests(grace_requests);
         }
     }
 

@@ -6,7 +6,7 @@ use clusreg::{VecMap, VecSet};
 use cluster_engine::NodeId;
 use cluster_engine::quorum::{
     Change, Model, Standing, Voter, Votes, VotesFault, Witness, WitnessAccess, WitnessVote, explain, leave, needed,
-    next_change, rebalance, rebalance_beside, standing,
+    next_change, rebalance, standing,
 };
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
@@ -111,27 +111,6 @@ fn who_keeps_quorum() {
 }
 
 #[test]
-fn the_leader_keeps_its_vote_where_another_node_can_give_one_up() {
-    // Columns: LowerQuorumPriorityNodeID, members up, who leads, votes without a witness.
-    let check = |lower: Option<u32>, up: &str, leader: Option<u32>, expected: &str| {
-        let votes = configured(Nodes, 4, "", true, lower);
-        let found = rebalance_beside(&votes, &ids(up), false, leader.map(NodeId));
-        assert_eq!(shown(&found), expected, "{up} up, {leader:?} leads");
-    };
-    check(None, "2 3", Some(3), "3");
-    check(None, "2 3", Some(2), "2");
-    check(None, "1 2 3 4", Some(4), "1 2 4");
-    check(None, "1 2 3 4", Some(1), "1 2 3");
-    check(None, "3", Some(3), "3");
-    // The witness leads, or a node that is not among them.
-    check(None, "2 3", None, "2");
-    check(None, "2 3", Some(4), "2");
-    // What the administrator says comes first.
-    check(Some(3), "2 3", Some(3), "2");
-    check(Some(2), "2 3", Some(3), "3");
-}
-
-#[test]
 fn votes_follow_the_membership() {
     // Columns: configuration, members up, votes with a healthy witness, votes without.
     let check = |from: &Votes, up: &str, healthy: &str, broken: &str| {
@@ -149,8 +128,12 @@ fn votes_follow_the_membership() {
         let witness = configured(model, 4, "", true, None);
         check(&witness, "1 2 3 4", "1 2 3 4 W", "1 2 3");
         check(&witness, "1 2 3", "1 2 3", "1 2 3");
-        check(&witness, "2 3", "2 3 W", "2");
-        check(&witness, "1", "1", "1");
+        // Never fewer than three: those that are away keep their votes, the lowest ids first.
+        check(&witness, "2 3", "2 3 W", "2 3 W");
+        check(&witness, "3", "1 3 W", "1 3 W");
+        check(&votes(model, 4, "1 2 3"), "2 3", "2 3 W", "1 2 3");
+        // But nobody who is away is given one.
+        check(&votes(model, 4, "2"), "2", "2", "2");
         // Nobody who could vote: nothing changes.
         check(&witness, "", "1 2 3 4 W", "1 2 3 4 W");
         check(&votes(model, 4, "1 2 W"), "7", "1 2 W", "1 2 W");
@@ -163,8 +146,8 @@ fn votes_follow_the_membership() {
     // NodeWeight 0 never counts, neither for the vote nor for even and odd.
     let weightless = configured(Disk, 4, "2", true, Some(2));
     check(&weightless, "1 2 3 4", "1 3 4", "1 3 4");
-    check(&weightless, "1 2 3", "1 3 W", "1");
-    check(&weightless, "1 2", "1", "1");
+    check(&weightless, "1 2 3", "1 3 W", "1 3 W");
+    check(&weightless, "1 2", "1 3 W", "1 3 W");
     check(&weightless, "2", "1 3 4 W", "1 3 4 W");
     // The disk alone, come what may.
     let disk = configured(DiskOnly, 4, "", true, None);
@@ -186,7 +169,7 @@ fn an_orderly_leave_takes_the_vote_first() {
     check(&votes(Nodes, 2, "2"), "1 2", 1, "2");
     check(&votes(Nodes, 3, "1 2 3"), "1 2 3", 3, "1");
     check(&votes(Disk, 3, "1 2 3"), "1 2 3", 3, "1 2 W");
-    check(&votes(Disk, 2, "1 2 W"), "1 2", 1, "2");
+    check(&votes(Disk, 2, "1 2 W"), "1 2", 1, "1 2 W");
     // The last one takes the cluster with it; a vote that nobody holds would help nobody.
     check(&votes(Nodes, 2, "1"), "1", 1, "1");
     check(&configured(Nodes, 2, "2", true, None), "1 2", 1, "1");
@@ -357,11 +340,11 @@ fn the_votes_in_sentences() {
         "1 2",
         true,
         expect![[r#"
-        3 votes are in force: n1, n2 and the disk witness.
-        Without a vote now: n3 (not up), n4 (not up).
-        Quorum takes 2 of 3, more than half; present: 3. Quorum is kept.
-        If n1, n2 or the disk witness fails next, the cluster goes on; then 1 vote is in force and 1 needed.
-        At the same moment 1 vote may be lost, not more."#]],
+            3 votes are in force: n1, n2 and the disk witness.
+            Without a vote now: n3 (not up), n4 (not up).
+            Quorum takes 2 of 3, more than half; present: 3. Quorum is kept.
+            If n1, n2 or the disk witness fails next, the cluster goes on; then 3 votes are in force and 2 needed.
+            At the same moment 1 vote may be lost, not more."#]],
     );
     check(
         &votes(Share, 3, "1 2 3"),

@@ -115,7 +115,7 @@ fn four_and_a_witness_lose_two_at_once_and_then_one_more() {
     for last in two {
         let one = VecSet::from([last]);
         assert_eq!(standing(&votes, &one, WitnessAccess::Reachable), Standing::NeedsWitness);
-        assert_eq!(shown(&rebalance(&votes, &one, true)), last.to_string());
+        assert_eq!(shown(&rebalance(&votes, &one, true)), "2 3 W", "one node is left, with three votes");
     }
 }
 
@@ -182,6 +182,15 @@ impl Masks {
         }
     }
 
+    /// After a failure. With a witness and two nodes, the third vote is the witness's if it lives; else nothing changes.
+    fn next_votes(self, before: u32, alive: u32) -> u32 {
+        let nodes = alive & self.nodes;
+        if self.witness == 0 || self.disk_only || !self.dynamic || nodes.count_ones() > 2 || before.count_ones() < 3 {
+            return self.votes(alive);
+        }
+        if nodes.count_ones() == 2 && alive & self.witness != 0 { nodes | self.witness } else { before }
+    }
+
     fn runs(self, votes: u32, alive: u32) -> bool {
         alive & self.nodes != 0 && 2 * (alive & votes).count_ones() > votes.count_ones()
     }
@@ -203,7 +212,7 @@ impl Masks {
             if !self.runs(votes, alive) {
                 return Some(at);
             }
-            votes = self.votes(alive);
+            votes = self.next_votes(votes, alive);
         }
         None
     }

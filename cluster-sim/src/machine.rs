@@ -111,8 +111,8 @@ pub struct Machine {
     pub failed_untold: clusreg::VecSet<Guid>,
     /// Resources in monitors.
     pub instances: VecMap<Guid, Instance>,
-    /// When the monitors' lease expires.
-    pub lease: Option<Time>,
+    /// The resources that have outlived the service, and when their monitors' leases expire, in world time.
+    pub isolated_until: VecMap<Guid, Time>,
     /// The machine's clock offset, ms.
     pub skew: i64,
     /// How much faster than the world's the machine's clock runs, parts per million, up to [`MAX_DRIFT`] either way.
@@ -195,7 +195,7 @@ impl Machine {
             lost_untold: clusreg::VecSet::new(),
             failed_untold: clusreg::VecSet::new(),
             instances: VecMap::new(),
-            lease: None,
+            isolated_until: VecMap::new(),
             skew: 0,
             drift: 0,
             stopped: false,
@@ -349,7 +349,9 @@ impl Machine {
 
     /// Emits a report from the monitor, unless its call was aborted. True if the engine receives it.
     pub fn reports(&mut self, report: &Report) -> bool {
-        if report.is_stray {
+        // While the service is frozen, a duplicate can overtake the report that ends its call. Then it ends the call itself.
+        let call = self.instances.get(&report.resource).and_then(|instance| instance.call);
+        if report.is_stray && call.is_none_or(|(generation, _)| generation != report.generation) {
             return true;
         }
         let Some(instance) = self.instances.get_mut(&report.resource) else {
@@ -423,7 +425,25 @@ impl Machine {
         self.failed_untold.clear();
         self.defences.clear();
         self.contests.clear();
-        self.lease = None;
+        self.isolated_until.clear();
+    }
+
+    /// The monitors have noticed that the service is gone.
+    pub(crate) fn end_resources_unless_isolated(&mut self, now: Time) {
+        let (mut isolated, mut instances) =
+            (std::mem::take(&mut self.isolated_until), std::mem::take(&mut self.instances));
+        isolated.retain(|_, until| *until > now);
+        instances.retain(|id, _| isolated.contains_key(id));
+        self.end_resources();
+        (self.isolated_until, self.instances) = (isolated, instances);
+    }
+
+    /// The running resources that may go on in isolation, and until when, in world time.
+    pub(crate) fn isolation_ends(&self) -> impl Iterator<Item = (Guid, Time)> + '_ {
+        self.instances.iter().filter(|(_, instance)| instance.runs).filter_map(|(id, instance)| {
+            let engine = self.engine.as_ref().filter(|engine| engine.isolation_period(instance.monitor).0 > 0)?;
+            Some((*id, self.world(engine.lease_of(instance.monitor)?)))
+        })
     }
 
     /// The store was replaced: discards what was recorded about it.

@@ -3,7 +3,12 @@
 mod backups;
 mod clocks;
 mod experiments;
+mod forecasts;
+mod leaders;
 mod leases;
+mod model_check;
+mod panics;
+mod partial_partitions;
 mod quorum_change;
 mod reads;
 mod reports;
@@ -13,4 +18,5 @@ mod scenarios;
 mod sizes;
 mod store;
 mod storms;
+mod vote_changes;
 mod witness_pauses;

@@ -57,7 +57,7 @@ fn a_copy_goes_on_alone_and_the_others_join_it() {
     pass(&mut world, 1_000);
     let machine = &world.machines[&NodeId(2)];
     let (id, lineage) = (Guid(77), Lineage { number: 1, draw: 5 });
-    let own = OwnCluster { id, lineage, node: NodeId(2), voter: machine.voter, moved: None };
+    let own = OwnCluster { id: Some(id), lineage, node: NodeId(2), voter: machine.voter, moved: None };
     let stored = own.stored(&machine.stored).expect("a store that makes sense");
     stored.check().expect("so does this one");
     assert!(stored.reach().covers(machine.stored.reach()));

@@ -92,24 +92,6 @@ fn events_have_the_right_time_again_when_the_clock_has() {
     until_settled(&mut world);
 }
 
-/// Kills whoever leads until this node does.
-fn lead(world: &mut World, node: NodeId) {
-    let leads = |world: &World| world.machines[&node].engine.as_ref().is_some_and(Engine::is_leader);
-    for _ in 0..50 {
-        if leads(world) {
-            return;
-        }
-        let leader = world.machines.values().find(|m| m.engine.as_ref().is_some_and(Engine::is_leader)).map(|m| m.id);
-        if let Some(leader) = leader {
-            world.kill(leader);
-            run(world, 15_000);
-            world.start(leader);
-        }
-        until_settled(world);
-    }
-    panic!("node {node} never leads");
-}
-
 #[test]
 fn one_wrong_clock_among_three_leads_nobody_astray() {
     for skew in [TEN_YEARS, -TEN_YEARS] {
@@ -130,7 +112,7 @@ fn one_wrong_clock_among_three_leads_nobody_astray() {
                     world.start(node);
                     until_settled(&mut world);
                     if skew != 0 {
-                        lead(&mut world, node);
+                        assert!(world.elect(node));
                     }
                     world.ask(Command::Registry { batch: Batch::at("").create_key("Written") }).expect("accepted");
                     assert!(ahead(&world).unsigned_abs() < 1_000, "{} ms, seed {seed}", ahead(&world));

@@ -24,12 +24,12 @@ fn no_fence() -> Sabotage {
 fn a_storm_shrinks_to_what_breaks_the_promise() {
     let seed = (0..200).find(|seed| {
         let (outcome, _) = storm::run(Settings::of(*seed, Kind::Freezing), no_fence(), false);
-        outcome.broken.is_some_and(|b| b.invariant == "one_host")
+        outcome.broken.is_some_and(|b| b.invariant == "fenced_has_stopped")
     });
     let settings = Settings::of(seed.expect("the sabotage is found"), Kind::Freezing);
     let mut heard = 0;
     let shrunk = shrink::shrink(settings, no_fence(), 150, &mut |runs, _| heard = runs).expect("it fails");
-    assert_eq!(shrunk.outcome.broken.as_ref().map(|b| b.invariant), Some("one_host"));
+    assert_eq!(shrunk.outcome.broken.as_ref().map(|b| b.invariant), Some("fenced_has_stopped"));
     assert!(
         shrunk.acts.len() * 4 < shrunk.acts_before,
         "{} of {} acts are left",

@@ -110,23 +110,23 @@ fn lanes_follow_the_story() {
     expect![[r#"
         0 Quiet Not running -
         3172 Apart No quorum -
-        3175 Busy Joining -
-        3179 Well Up -
-        5251 Partly Paused -
+        3273 Busy Joining -
+        3279 Well Up -
+        5451 Partly Paused -
     "#]]
     .assert_eq(&lane(script, "n1"));
     expect![[r#"
         0 Well Up -
-        7269 Frozen Frozen -
-        8273 Apart No quorum -
-        8275 Busy Joining -
-        8279 Well Up -
+        7472 Frozen Frozen -
+        8377 Apart No quorum -
+        8381 Busy Joining -
+        8386 Well Up -
     "#]]
     .assert_eq(&lane(script, "n3"));
     expect![[r#"
         0 Well Online n1
-        1147 Busy Pending n2
-        1153 Well Online n2
+        1149 Busy Pending n2
+        1155 Well Online n2
     "#]]
     .assert_eq(&lane(script, "Web"));
 }

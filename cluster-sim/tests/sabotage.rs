@@ -3,6 +3,7 @@
 use cluster_engine::EngineSabotage;
 use cluster_engine::replica;
 use cluster_sim::Sabotage;
+use cluster_sim::scenario::{self, Simulated};
 use cluster_sim::storm::{self, Kind, Settings};
 
 /// A rule that is taken out is noticed within so many seeds.
@@ -53,8 +54,8 @@ macro_rules! table {
 
 table! {
     // Rules of the engine.
-    no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 70, ["one_host"];
-    ignore_lease: engine(|e| e.ignore_lease = true), Nodes 49, ["one_host"];
+    no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 42, ["one_host", "fenced_has_stopped"];
+    ignore_lease: engine(|e| e.ignore_lease = true), Nodes 7, ["one_host", "fenced_has_stopped"];
     trust_stale_state: engine(|e| e.trust_stale_state = true), Parting 19, ["one_host", "owner_durable"];
     answer_before_commit: engine(|e| e.answer_before_commit = true), Dying 7, ["acknowledged_is_kept"];
     unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 33, ["refusal_changes_nothing"];
@@ -62,27 +63,35 @@ table! {
     believe_everybody: engine(|e| e.believe_everybody = true), Backups 100,
         ["acknowledged_is_kept", "one_quorum", "same_state"];
     ack_before_persist: engine(|e| e.replica = replica::Sabotage { ack_before_persist: true, ..Default::default() }),
-        Dying 49, ["acknowledged_is_kept", "same_state", "one_quorum"];
+        Dying 271, ["acknowledged_is_kept", "same_state", "one_quorum"];
     trust_every_clock: engine(|e| e.trust_every_clock = true), Clocks 2, ["heals"];
     voters_without_turns: engine(|e| e.replica = replica::Sabotage { no_turns: true, ..Default::default() }),
         Losing 0, ["majority_keeps"];
+    share_that_is_told_of_entries_before_they_are_durable: engine(|e| e.share_runs_ahead = true), Reconfiguring 1330, ["heals"];
+    g1_grace_without_a_majority: engine(|e| e.grace_without_majority = true), Splitting 1, ["one_host", "fenced_has_stopped"];
+    g2_grants_of_the_witness_ignored: engine(|e| e.ignore_device_grants = true), Splitting 3, ["one_host", "fenced_has_stopped"];
+    g2_grants_of_nodes_ignored: engine(|e| e.ignore_node_grants = true), Splitting 50, ["one_host", "fenced_has_stopped"];
+    g2_old_reports_trusted: engine(|e| e.trust_old_reports = true), Splitting 50, ["one_host", "fenced_has_stopped"];
+    g3_votes_run_ahead: engine(|e| e.votes_run_ahead = true), Splitting 2, ["one_host", "fenced_has_stopped"];
+    g5_takeover_forgotten: engine(|e| e.forget_takeover = true), Splitting 40, ["one_host", "fenced_has_stopped"];
+    pruning_before_the_graph_has_settled: engine(|e| e.prune_at_once = true), Losing 5, ["majority_keeps"];
     apply_that_differs_on_one_node_for_one_entry: engine(|e| e.diverge_at = Some(40)), Nodes 0, ["same_state"];
     cache_that_differs_from_the_registry: engine(|e| e.stale_cache_at = Some(40)), Nodes 0, ["valid_state"];
     // The world below it.
     deltas_that_are_lost: world(|w| w.deltas_lost = true), Nodes 0, ["changes_notified"];
-    a_disk_that_lies: world(|w| w.persisted_before_durable = true), Dying 49,
+    a_disk_that_lies: world(|w| w.persisted_before_durable = true), Dying 14,
         ["acknowledged_is_kept", "same_state", "one_quorum", "only_forward"];
     a_store_that_goes_back: world(|w| w.store_goes_back = true), Dying 0, ["only_forward"];
     entries_that_are_altered: world(|w| w.entries_altered = true), Nodes 0, ["one_quorum"];
     a_snapshot_that_is_altered: world(|w| w.snapshot_altered = true), Nodes 0, ["same_state"];
-    terminate_that_ends_nothing: world(|w| w.terminate_lies = true), Parting 1, ["one_host"];
+    terminate_that_ends_nothing: world(|w| w.terminate_lies = true), Parting 1, ["one_host", "fenced_has_stopped"];
     terminate_that_reports_nothing: world(|w| w.terminate_report_lost = true), Failing 1, ["pending_bounded"];
     online_that_is_reported_too_soon: world(|w| w.online_too_soon = true), Failing 0, ["dependency_order"];
-    calls_that_go_astray: world(|w| w.calls_go_astray = true), Nodes 5, ["possible_owner"];
+    calls_that_go_astray: world(|w| w.calls_go_astray = true), Nodes 6, ["possible_owner"];
     replies_that_are_lost: world(|w| w.replies_lost = true), Nodes 1, ["one_reply"];
     replies_that_come_twice: world(|w| w.replies_twice = true), Nodes 0, ["one_reply"];
-    clocks_that_race: world(|w| w.clocks_race = true), Failing 616, ["threshold_kept"];
-    a_service_that_nobody_wakes: world(|w| w.nobody_wakes = true), Nodes 0, ["heals"];
+    clocks_that_race: world(|w| w.clocks_race = true), Failing 113, ["threshold_kept"];
+    a_service_that_nobody_wakes: world(|w| w.nobody_wakes = true), Nodes 1, ["heals"];
     // The rules of the witness (docs/witness.md). R2 alone shows nothing: R3 and R5 come after the flush and hold.
     r1_shared_store: world(|w| w.witness_shares_store = true), Disk 171,
         ["acknowledged_is_kept", "same_state", "one_quorum", "heals"];
@@ -94,4 +103,22 @@ table! {
         w.witness_check_passes = true;
     }), Disk 0, ["acknowledged_is_kept", "same_state", "one_quorum"];
     r6_goes_on: world(|w| w.witness_goes_on = true), Disk 0, ["acknowledged_is_kept", "same_state", "one_quorum"];
+}
+
+/// Rules whose violation takes a sequence of events that a storm seldom draws. The scenario passes with the rule, as all do.
+#[test]
+fn a_scenario_fails_without_the_rule_that_it_shows() {
+    for (name, sabotage, failure) in [
+        ("threshold-lowered-while-a-node-is-down", engine(|e| e.grant_without_length = true), "was broken"),
+        ("threshold-lowered-before-a-stale-node-leads", engine(|e| e.lease_before_apply = true), "was broken"),
+        ("threshold-lowered-while-a-node-is-in-grace", engine(|e| e.forget_timeouts_early = true), "was broken"),
+        ("forced-quorum-waits-for-a-node-in-grace", engine(|e| e.ignore_device_grants = true), "one_host"),
+        ("witness-host-stalls-during-a-cut", engine(|e| e.ignore_device_grants = true), "was broken"),
+        ("witness-share-learner-has-the-newest-log", engine(|e| e.no_learner_campaign = true), "until quorum kept"),
+    ] {
+        let path = format!("{}/../examples/scenarios/{name}.scenario", env!("CARGO_MANIFEST_DIR"));
+        let script = scenario::read(&std::fs::read_to_string(path).expect("the file")).expect("it parses");
+        let failures = scenario::play(&script, &mut Simulated::sabotaged(sabotage.engine));
+        assert!(failures.iter().any(|one| one.text.contains(failure)), "{name}: {failures:?}");
+    }
 }

@@ -222,7 +222,7 @@ fn the_promises_are_checked_while_a_story_is_played() {
     let sabotage = EngineSabotage { ignore_lease: true, ..EngineSabotage::default() };
     let sabotaged = scenario::play(&script, &mut Simulated::sabotaged(sabotage));
     assert_eq!(sabotaged.len(), 1, "{sabotaged:?}");
-    assert!(sabotaged[0].text.contains("the promise one_host was broken"), "{}", sabotaged[0]);
+    assert!(sabotaged[0].text.contains("the promise fenced_has_stopped was broken"), "{}", sabotaged[0]);
 }
 
 /// Sweeps and the dashboard rely on this.

@@ -26,7 +26,10 @@ fn check(kind: Kind) {
     }
     assert!(bad.is_empty(), "{} of {count} seeds:\n{}", bad.len(), bad.join("\n"));
     // Where nothing happens but deaths, nothing is written either.
-    assert!(acknowledged > 0 || matches!(kind, Kind::Losing | Kind::Links), "the storms wrote nothing");
+    assert!(
+        acknowledged > 0 || matches!(kind, Kind::Losing | Kind::Links | Kind::Surviving),
+        "the storms wrote nothing"
+    );
 }
 
 /// A test for each kind, so that they share the processors.
@@ -58,6 +61,10 @@ storms! {
     no_promise_is_broken_where_the_whole_cluster_stops: Stopping,
     no_promise_is_broken_where_stores_are_put_back: Backups,
     no_promise_is_broken_where_one_of_two_networks_holds: Links,
+    no_promise_is_broken_where_the_configuration_changes_at_faults: Reconfiguring,
+    no_promise_is_broken_where_the_survivors_need_the_witness: Surviving,
+    no_promise_is_broken_where_the_network_splits_and_the_witness_host_stalls: Splitting,
+    no_promise_is_broken_where_an_administrator_does_everything: Administering,
 }
 
 /// Seeds that failed once, each with what was wrong.

@@ -23,10 +23,12 @@ pub struct ClusterView {
     pub id: String,
     /// The responding node.
     pub answered_by: String,
-    /// The leader, as far as this node knows.
+    /// An internal: which node leads the replicated log, as far as this one knows. Nothing that the cluster does depends on it.
     pub leader: Option<String>,
     /// This node is in contact with a majority of votes.
     pub quorate: bool,
+    /// It is not, but keeps its groups running and starts none, for example while it arbitrates for the witness.
+    pub in_grace: bool,
     /// The response may be out of date, because this node is not in contact with a majority.
     pub stale: bool,
     /// Index of the last change that this node has applied.
@@ -41,7 +43,9 @@ pub struct ClusterView {
     pub quorum_resource: Option<String>,
     /// How long a silent node is presumed alive, ms.
     pub detection_ms: u64,
-    /// How long after that its groups wait before they start elsewhere, ms.
+    /// How long a node keeps its groups running after its last proof of contact, ms.
+    pub grace_ms: u64,
+    /// How long after the last contact with a node its groups start elsewhere, ms.
     pub fence_ms: u64,
     /// The nodes run in a lab, with fault injection.
     pub lab: bool,
@@ -64,6 +68,7 @@ impl ClusterView {
             answered_by: facts.name.clone(),
             leader: vantage.leader.map(|id| names::of_node(state, id)),
             quorate: vantage.quorate,
+            in_grace: vantage.in_grace,
             stale: !vantage.quorate,
             applied: state.applied,
             time: rfc3339(vantage.cluster_time),
@@ -71,6 +76,7 @@ impl ClusterView {
             quorum_type: state.quorum.model.name().to_owned(),
             quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
             detection_ms: state.config.detection().0,
+            grace_ms: state.config.heartbeats().grace_timeout().0,
             fence_ms: vantage.fence.0,
             lab: facts.lab,
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -16,7 +16,7 @@ pub struct NodeView {
     pub id: String,
     /// `Up`, `Down`, `Paused` or `Joining`.
     pub state: String,
-    /// The responding node sees it as the leader.
+    /// An internal: it leads the replicated log, as far as the responding node knows.
     pub leader: bool,
     /// It owns the quorum resource.
     pub quorum_owner: bool,

@@ -238,14 +238,18 @@ fn witness_word(kind: Witness) -> &'static str {
 
 fn explanation(sight: Sight<'_>, votes: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Vec<String> {
     let Sight { state, vantage, .. } = sight;
-    let mut sentences = quorum::explain(votes, up, healthy, &|id| names::of_node(state, id));
+    let mut sentences = quorum::explain(votes, up, healthy || vantage.in_grace, &|id| names::of_node(state, id));
     if let Some(id) = state.quorum.forced_by {
         let name = names::of_node(state, id);
         sentences.push(format!(
             "Quorum was forced on {name}: quorum settings are ignored until the normal vote count is there again."
         ));
     }
-    if !vantage.quorate {
+    if vantage.in_grace {
+        let text = "This node has no quorum yet. It keeps its groups running and starts none, while it arbitrates or waits for \
+                    the others.";
+        sentences.push(text.to_owned());
+    } else if !vantage.quorate {
         let text =
             "This node has no quorum: it runs nothing, answers with its last known state, and keeps trying to join.";
         sentences.push(text.to_owned());

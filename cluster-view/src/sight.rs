@@ -30,11 +30,13 @@ pub struct Vantage {
     pub cluster_time: Time,
     /// The node is in contact with a majority.
     pub quorate: bool,
+    /// It is not, and keeps its resources running for now.
+    pub in_grace: bool,
     /// Who leads, as far as the node knows.
     pub leader: Option<NodeId>,
     /// When each other node was last heard.
     pub last_heard: BTreeMap<NodeId, Time>,
-    /// How long after a node was declared down its groups wait until they start elsewhere.
+    /// How long after the last contact with a node its groups start elsewhere.
     pub fence: Millis,
     /// This incarnation of the node was started with prevent quorum.
     pub prevent_quorum: bool,
@@ -51,9 +53,10 @@ impl Vantage {
             now,
             cluster_time: engine.cluster_time(),
             quorate: engine.is_quorate(now),
+            in_grace: engine.is_in_grace(now),
             leader: engine.leader(),
             last_heard: others.filter_map(|id| Some((id, engine.last_heard(id)?))).collect(),
-            fence: cluster_engine::membership::fence_length(engine.state().config.detection()),
+            fence: cluster_engine::membership::fence_length(engine.state().longest_grace_timeout()),
             prevent_quorum: engine.config().prevent_quorum,
             busy,
         }

@@ -1,7 +1,8 @@
 //! The monitor's run, from connecting to the Cluster service to exit.
 //!
 //! The handshake happens on the main thread before any other exists. A monitor that loses its service does not linger:
-//! it takes its resources offline for at most [`SERVICE_LOST_GRACE`], terminates the rest and ends (reference 01.1).
+//! it takes its resources offline for at most [`SERVICE_LOST_GRACE`], terminates the rest and ends (reference 01.1). The exception is
+//! the monitor of a group with a ResiliencyPeriod, which goes on until its lease ends.
 #![forbid(unsafe_code)]
 
 use std::io::BufReader;
@@ -142,6 +143,9 @@ fn read(monitor: &Arc<Monitor>, socket: TcpStream) -> bool {
     }
     if !monitor.has_fault() {
         monitor.registry.close();
+        if !ordered {
+            monitor.run_in_isolation();
+        }
         monitor.end(SERVICE_LOST_GRACE);
     }
     ordered

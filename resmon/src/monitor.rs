@@ -74,6 +74,8 @@ pub(crate) struct Monitor {
     changed: (Mutex<u64>, Condvar),
     /// The connection, to wake its reader when the monitor ends by itself.
     socket: TcpStream,
+    /// As the last grant of the lease said.
+    outlives_service: AtomicBool,
     has_fault: AtomicBool,
     is_ending: AtomicBool,
     has_ended: AtomicBool,
@@ -132,6 +134,7 @@ impl Monitor {
             changed: (Mutex::new(0), Condvar::new()),
             socket,
             has_fault: AtomicBool::new(false),
+            outlives_service: AtomicBool::new(false),
             is_ending: AtomicBool::new(false),
             has_ended: AtomicBool::new(false),
         })
@@ -159,7 +162,10 @@ impl Monitor {
             },
             ToMonitor::Inspect { request, dll_name, candidates } => self.inspect(request, dll_name, candidates),
             ToMonitor::Renew { dll_name } => self.all().iter().for_each(|instance| instance.renew_if_of(&dll_name)),
-            ToMonitor::Lease { stamp, remaining_ms } => self.hear_lease(stamp, remaining_ms),
+            ToMonitor::Lease { stamp, remaining_ms, outlives_service } => {
+                self.outlives_service.store(outlives_service, Ordering::SeqCst);
+                self.hear_lease(stamp, remaining_ms);
+            }
             ToMonitor::RegistryAnswer { request, answer } => {
                 if !self.registry.answer(request, answer) {
                     self.outbox.note(Level::Warning, None, "an answer of the registry came too late and is dropped");
@@ -467,6 +473,15 @@ impl Monitor {
         self.outbox.drain(LAST_WORDS_LIMIT);
         self.has_ended.store(true, Ordering::SeqCst);
         self.instance_changed();
+    }
+
+    /// The service is gone. If the resources may run in isolation, waits until they have stopped or the lease has ended.
+    pub(crate) fn run_in_isolation(&self) {
+        let is_over = || !self.has_lease() || self.all().iter().all(|instance| instance.is_stopped());
+        if self.outlives_service.load(Ordering::SeqCst) {
+            // No message can extend the lease any more.
+            while !self.wait_until(END_LIMIT, is_over) {}
+        }
     }
 
     /// Wakes the reader after an ordered end.

@@ -74,8 +74,8 @@ pub enum ToMonitor {
     /// Online. Each reports its version again ([`FromMonitor::Library`]).
     Renew { dll_name: String },
     /// The answer to a [`FromMonitor::LeasePing`]: resources of this monitor may run until `stamp + remaining_ms` of the
-    /// monitor's own clock. Zero: not at all.
-    Lease { stamp: u64, remaining_ms: u64 },
+    /// monitor's own clock. Zero: not at all. With `outlives_service` they do so even if the connection is lost.
+    Lease { stamp: u64, remaining_ms: u64, outlives_service: bool },
     /// The answer to [`FromMonitor::Registry`].
     RegistryAnswer { request: RequestId, answer: Result<RegistryAnswer, Refusal> },
     /// Take all resources offline gracefully for up to `grace_ms`, terminate the rest, close them all and exit.

@@ -150,6 +150,11 @@ impl Lab {
         };
         assert!(status.success(), "the lab ended with {status}");
         assert_eq!(self.processes(), [], "left behind");
+        // A service survives a panic in a request or a command, so no test would notice one otherwise.
+        for node in std::fs::read_dir(&self.directory).into_iter().flatten().flatten() {
+            let errors = std::fs::read_to_string(node.path().join("log/service.err")).unwrap_or_default();
+            assert!(!errors.contains("panicked at"), "{}: {errors}", node.path().display());
+        }
     }
 
     /// Kills the lab itself and leaves its nodes alone. They end by themselves, some time.

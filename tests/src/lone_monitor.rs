@@ -155,7 +155,9 @@ impl Monitor {
         loop {
             let message: Option<FromMonitor> = FRAMES.read(&self.stream).expect("a frame");
             match message? {
-                FromMonitor::LeasePing { stamp } => self.tell(ToMonitor::Lease { stamp, remaining_ms: 60_000 }),
+                FromMonitor::LeasePing { stamp } => {
+                    self.tell(ToMonitor::Lease { stamp, remaining_ms: 60_000, outlives_service: false })
+                }
                 FromMonitor::Registry { request, call } => {
                     let answer = match call {
                         RegistryCall::Open { .. } | RegistryCall::Create { .. } => {

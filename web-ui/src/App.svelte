@@ -57,8 +57,11 @@
 
 <svelte:head>
   <title
-    >{sim.isOn ? 'Simulation: ' : den.connection.kind === 'live' && den.quorumLost ? 'Quorum lost: ' : ''}{den.cluster
-      ?.Name ?? 'Wolfden'}</title
+    >{sim.isOn
+      ? 'Simulation: '
+      : den.connection.kind === 'live' && den.quorumLost && !den.cluster?.InGrace
+        ? 'Quorum lost: '
+        : ''}{den.cluster?.Name ?? 'Wolfden'}</title
   >
 </svelte:head>
 <svelte:window

@@ -54,7 +54,8 @@ enum Step {
 }
 
 /// What `--long` sets for the tests, unless the caller has (docs/testing.md).
-const LONG_ENVIRONMENT: [(&str, &str); 4] = [
+const LONG_ENVIRONMENT: [(&str, &str); 5] = [
+    ("WOLFDEN_ALL_LEADERS", "1"),
     ("WOLFDEN_SEEDS", "6000"),
     ("WOLFDEN_CHAOS_SECONDS", "450"),
     ("WOLFDEN_CHAOS_MODELS", "3 5 disk share"),

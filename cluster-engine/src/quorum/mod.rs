@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `model` | the quorum models and [`Votes`]: the last agreed configuration |
 //! | `rules` | how many votes are needed, who keeps quorum, and how votes move with the membership |
+//! | `pruning` | who goes on when the nodes do not all hear each other |
 //! | `explain` | the same in prose |
 //! | `explore` | every failure of a small cluster: a table of survivors |
 //!
@@ -21,6 +22,7 @@
 mod explain;
 mod explore;
 mod model;
+mod pruning;
 mod rules;
 
 pub use explain::explain;
@@ -29,4 +31,5 @@ pub use model::{
     HYBRID_SIZE, LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, NodeVote, UnknownModel, Voter, Votes, VotesFault, Witness,
     WitnessVote,
 };
-pub use rules::{Change, Standing, WitnessAccess, leave, needed, next_change, rebalance, rebalance_beside, standing};
+pub use pruning::{ConnectivityGraph, MembershipView, NodeSet, surviving_set};
+pub use rules::{Change, Standing, WitnessAccess, leave, needed, next_change, rebalance, standing};

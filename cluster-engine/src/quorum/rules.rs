@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::model::{NodeVote, Voter, Votes, WitnessVote};
 use crate::NodeId;
 
+/// With a witness, dynamic quorum leaves at least this many votes.
+const MIN_VOTES_WITH_WITNESS: usize = 3;
+
 /// A partition's access to the witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WitnessAccess {
@@ -68,7 +71,8 @@ pub fn standing(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAcces
 ///
 /// The rules of reference 7.5, with dynamic quorum:
 /// - A node votes when it may (`NodeWeight`) and is up.
-/// - An even number of those and a healthy witness: the witness votes too. An odd number: it does not.
+/// - With a witness there are never fewer than three votes: the witness and absent nodes keep theirs.
+/// - An even number of nodes and a healthy witness: the witness votes too. An odd number: it does not.
 /// - An even number and no healthy witness: one of them gives up its vote. It is the one that
 ///   `LowerQuorumPriorityNodeID` names, if it is among them, and otherwise the one with the highest id. The real cluster
 ///   chooses by a rule that is not published (unverified); the highest id needs no memory.
@@ -76,14 +80,6 @@ pub fn standing(votes: &Votes, reachable: &VecSet<NodeId>, witness: WitnessAcces
 /// Without dynamic quorum every configured vote is in force, always.
 #[must_use]
 pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> Votes {
-    rebalance_beside(votes, up, witness_healthy, None)
-}
-
-/// [`rebalance`] for the leader: a leading node keeps its vote unless `LowerQuorumPriorityNodeID` names it. To give up
-/// its vote it would have to hand over first, and its successor would restart a dead node's fence delay, moving that
-/// node's groups one detection time later.
-#[must_use]
-pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool, leader: Option<NodeId>) -> Votes {
     if !votes.dynamic_quorum {
         return configured(votes);
     }
@@ -91,11 +87,14 @@ pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: boo
     if voting.is_empty() {
         return votes.clone();
     }
+    if let Some(minimum) = minimum_votes(votes, &voting, witness_healthy) {
+        return minimum;
+    }
     let is_even = voting.len().is_multiple_of(2);
     let witness_votes = votes.witness.is_some() && witness_healthy && is_even;
     if is_even && !witness_votes {
         let named = votes.lower_priority.filter(|id| voting.contains(id));
-        let lowered = named.or_else(|| voting.iter().rfind(|id| Some(**id) != leader).copied());
+        let lowered = named.or_else(|| voting.last().copied());
         voting.retain(|id| Some(*id) != lowered);
     }
     let mut next = votes.clone();
@@ -107,6 +106,22 @@ pub fn rebalance_beside(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: boo
     }
     assert!(next.total() % 2 == 1, "dynamic quorum leaves an odd number of votes: {next:?}");
     next
+}
+
+/// Three votes, for fewer than three `voting` nodes and a witness (Microsoft, "Behavior of Dynamic Witness on Windows Server
+/// 2012 R2 Failover Clustering"). Absent voters keep their votes, lowest ids first, but none is given one. `None`: the rule
+/// does not apply, or three votes cannot be had.
+fn minimum_votes(votes: &Votes, voting: &VecSet<NodeId>, witness_healthy: bool) -> Option<Votes> {
+    let mut next = votes.clone();
+    let witness = next.witness.as_mut().filter(|_| voting.len() < MIN_VOTES_WITH_WITNESS)?;
+    witness.dynamic |= witness_healthy;
+    let missing = MIN_VOTES_WITH_WITNESS - voting.len() - usize::from(witness.dynamic);
+    let absent = votes.nodes.keys().copied().filter(|id| votes.has_vote(*id) && !voting.contains(id));
+    let kept: VecSet<NodeId> = absent.take(missing).collect();
+    for (id, node) in &mut next.nodes {
+        node.dynamic = voting.contains(id) || kept.contains(id);
+    }
+    (kept.len() == missing).then_some(next)
 }
 
 /// The votes to agree on before `leaver` stops gracefully, as if it had already left. Its vote is removed while it can

@@ -38,6 +38,8 @@ pub struct Replica {
     pub(super) durable: u64,
     /// For each batch that is not durable: the newest ready of raft-rs that is durable with it.
     pub(super) riding: Vec<(u64, u64)>,
+    /// See [`Replica::set_metadata_voter`].
+    pub(super) metadata_voter: Option<VoterId>,
     /// Messages that wait for a batch.
     pub(super) held: Vec<(u64, RaftMessage)>,
     /// The newest batch that changed term or vote, and the newest that touched the log.
@@ -135,6 +137,7 @@ impl Replica {
             issued: 0,
             durable: 0,
             riding: Vec::new(),
+            metadata_voter: None,
             held: Vec::new(),
             vote_write: 0,
             log_write: 0,
@@ -259,6 +262,22 @@ impl Replica {
             let _ = self.raw.campaign();
             self.set_wait();
         }
+    }
+
+    /// Campaigns although this replica is a learner, because its log may hold entries that no voter able to lead has. Raft's
+    /// safety rests on who votes, not on who stands. The winner serves nobody: it replicates its log and resigns (rule 2).
+    pub fn campaign_as_learner(&mut self) {
+        let is_learner = self.voters.learners.contains(&self.config.id);
+        if is_learner && self.config.may_lead && self.is_log_durable() && !self.is_installing() {
+            let _ = self.raw.campaign();
+            self.set_wait();
+        }
+    }
+
+    /// Names the voter that stores the terms and indexes of entries without their data. It is sent only entries that are
+    /// durable here: if one were lost with this leader, that voter would refuse its vote to everybody, for good.
+    pub fn set_metadata_voter(&mut self, voter: Option<VoterId>) {
+        self.metadata_voter = voter;
     }
 
     /// The id of this replica.

@@ -150,6 +150,8 @@ impl Replica {
         }
         self.out.reserve(messages.len() + 1);
         for message in messages.into_iter().filter_map(RaftMessage::from_raft) {
+            let waits_for_log = self.metadata_voter == Some(message.to) && !message.entries.is_empty();
+            let batch = if waits_for_log { batch.max(self.log_write) } else { batch };
             if batch <= self.durable {
                 self.out.push(Out::Send { to: message.to, message });
             } else if self.held.len() < MAX_HELD_MESSAGES {

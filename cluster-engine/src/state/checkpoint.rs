@@ -55,7 +55,7 @@ impl ClusterState {
             let text = format!("Resource '{name}' has no checkpoint of '{key}'.");
             return Err(Refusal::new(code::ERROR_FILE_NOT_FOUND, text).fact("Key", key));
         };
-        self.write(Batch::at("").delete_key(path), effects);
+        self.write(Batch::at("").delete_tree(path), effects);
         Ok(Answer::Done)
     }
 

@@ -103,8 +103,8 @@ pub enum Command {
     NodeLeaving { node: NodeId, incarnation: u64, drain: bool },
     /// The service of a node stops now; nothing of it runs any more.
     NodeLeft { node: NodeId, incarnation: u64 },
-    /// The leader has not heard that incarnation for the detection time.
-    NodeDown { node: NodeId, incarnation: u64 },
+    /// Nobody has heard that incarnation for the node timeout, or it was pruned.
+    NodeDown { node: NodeId, incarnation: u64, removal: Removal },
     /// The fence delay since the node went down at log index `down_at` has elapsed: that incarnation runs nothing.
     NodeFenced { node: NodeId, incarnation: u64, down_at: u64 },
     /// That incarnation of the node lost the quorate leader, terminated all its resources, and is back.
@@ -185,6 +185,25 @@ pub enum Command {
     ProgramReaches { node: NodeId, level: FunctionalLevel },
     /// ClusterUpgradeFunctionalLevel: to the highest all nodes support. A dry run without `perform`.
     UpdateLevel { perform: bool },
+    /// Nothing runs any more under the timeouts that were shortened up to this log index.
+    ForgetFormerTimeouts { index: u64 },
+}
+
+/// The circumstances of a [`Command::NodeDown`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Removal {
+    /// The node is alive, but not connected to all who go on.
+    pub is_pruned: bool,
+    /// Event 1135 was logged at the threshold, when there was no quorum to commit this command.
+    pub is_logged: bool,
+}
+
+impl Command {
+    /// The name of its variant, such as `MoveGroup`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("{self:?}").chars().take_while(char::is_ascii_alphanumeric).collect()
+    }
 }
 
 /// What to do with the groups that a pause has moved away, when the node is resumed.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::characteristics;
 use super::dependency::Expression;
 use super::group_order;
+use super::heartbeats::HeartbeatSettings;
 use super::network::{self, Network};
 use super::property::{self, Kind};
 use super::sites;
@@ -48,6 +49,12 @@ pub struct ClusterConfig {
     /// Which heartbeat properties apply: `SameSubnet`, `CrossSubnet` or `CrossSite`.
     #[serde(skip)]
     pub heartbeat_span: &'static str,
+    /// Those of the pairs of nodes that share a network.
+    #[serde(skip)]
+    pub same_subnet: HeartbeatSettings,
+    /// Those of the other pairs within a site.
+    #[serde(skip)]
+    pub cross_subnet: HeartbeatSettings,
     /// `IgnorePersistentStateOnStartup`.
     #[serde(skip)]
     pub ignores_persistent_state: bool,
@@ -117,7 +124,23 @@ impl ClusterConfig {
     /// How long a silent node is believed to be alive: delay times threshold (reference 7.2).
     #[must_use]
     pub fn detection(&self) -> Millis {
-        Millis(self.heartbeat_delay.0 * u64::from(self.heartbeat_threshold))
+        self.heartbeats().detection()
+    }
+
+    /// The settings of the two nodes that are farthest apart. Leases, grace and fencing go by them everywhere.
+    #[must_use]
+    pub fn heartbeats(&self) -> HeartbeatSettings {
+        HeartbeatSettings {
+            span: self.heartbeat_span,
+            delay: self.heartbeat_delay,
+            threshold: self.heartbeat_threshold,
+        }
+    }
+
+    /// Are there several sites, or nodes without a common network?
+    #[must_use]
+    pub fn is_stretched(&self) -> bool {
+        self.heartbeat_span != self.same_subnet.span
     }
 
     /// Reads the root of the hive.
@@ -126,7 +149,8 @@ impl ClusterConfig {
         let own = hive.values("");
         let number = |name| property::dword(own, Kind::Cluster, name);
         let seconds = |name| Millis::seconds(u64::from(number(name)));
-        let (heartbeat_span, heartbeat_delay, heartbeat_threshold) = sites::heartbeats(hive);
+        let HeartbeatSettings { span: heartbeat_span, delay: heartbeat_delay, threshold: heartbeat_threshold } =
+            HeartbeatSettings::read(hive, sites::widest_span(hive));
         ClusterConfig {
             name: own.sz("ClusterName").unwrap_or_default(),
             id: own.sz("ClusterInstanceID").and_then(|t| t.parse().ok()).unwrap_or(Guid(0)),
@@ -144,6 +168,8 @@ impl ClusterConfig {
                 .filter(|s| *s != u32::MAX)
                 .map(|s| Millis::seconds(u64::from(s))),
             heartbeat_span,
+            same_subnet: HeartbeatSettings::read(hive, "SameSubnet"),
+            cross_subnet: HeartbeatSettings::read(hive, "CrossSubnet"),
             ignores_persistent_state: number("IgnorePersistentStateOnStartup") == 1,
             group_dependency_timeout: seconds("GroupDependencyTimeout"),
             shutdown_timeout: Millis(seconds("ShutdownTimeoutInMinutes").0 * 60),

@@ -16,10 +16,11 @@ use crate::{Guid, Lineage, NodeId};
 /// The keys below which paths are looked for.
 const WITH_PATHS: [&str; 2] = ["Resources", "ResourceTypes"];
 
-/// The identity of a new cluster that is made from a copied store.
+/// The identity of a cluster that is made from one node's copied or repaired store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OwnCluster {
-    pub id: Guid,
+    /// Its new id; `None`: it keeps the one it has.
+    pub id: Option<Guid>,
     /// Its lineage; greater than that of the copy.
     pub lineage: Lineage,
     /// The node whose store this is.
@@ -74,9 +75,13 @@ impl OwnCluster {
         // Nobody waits for an answer of the original's any more.
         state.outcomes.clear();
         state.done_below.clear();
-        let batch = Batch::at("").set_value("ClusterInstanceID", Value::sz(&self.id.to_string()));
-        let batch = network::follow_cluster(batch, &state.hive, state.config.id, self.id);
-        state.write(batch, &mut effects);
+        if let Some(id) = self.id {
+            // What runs on the original's nodes is nothing to the copy.
+            state.later.isolated.clear();
+            let batch = Batch::at("").set_value("ClusterInstanceID", Value::sz(&id.to_string()));
+            let batch = network::follow_cluster(batch, &state.hive, state.config.id, id);
+            state.write(batch, &mut effects);
+        }
         if let Some((from, to)) = &self.moved {
             for batch in moved_paths(state, from, to) {
                 // A path that has become too long for the registry stays as it was.

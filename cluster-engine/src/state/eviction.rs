@@ -31,8 +31,8 @@ impl ClusterState {
         }
         let (is_up, incarnation) = (node.state == NodeState::Up, node.incarnation);
         // Groups that wait for it to come back go to others now.
-        let can_go =
-            |group: &Group| (is_up || self.waits_for_owner(group)) && placement::choose(self, group).chosen.is_some();
+        let is_free = |group: &Group| is_up || self.waits_for_owner(group) && !self.is_unmonitored(group);
+        let can_go = |group: &Group| is_free(group) && placement::choose(self, group).chosen.is_some();
         let owned = self.groups.values().filter(|g| g.owner == id && !can_go(g));
         let owned: Vec<&str> = owned.map(|g| g.config.name.as_str()).collect();
         if !owned.is_empty() {
@@ -72,6 +72,15 @@ impl ClusterState {
         let name = self.node_name(id);
         if self.whole.awaited.remove(&id) {
             self.take_over_from(id, effects);
+        }
+        let is_bound_here = |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
+        for group in self.groups.values().filter(is_bound_here).map(|group| group.id).collect::<Vec<_>>() {
+            let Some(group) = self.groups.get(&group) else { continue };
+            let (group, next) = (group.id, placement::choose(self, group).chosen.filter(|next| *next != id));
+            match next.zip(self.groups.get_mut(&group).and_then(|group| group.moving.as_mut())) {
+                Some((next, moving)) => moving.to = next,
+                None => drop(self.cancel_move(group, effects)),
+            }
         }
         let batch = Batch::at("").delete_tree(format!("Nodes\\{id}"));
         self.write(network::delete_interfaces(batch, &self.hive, id), effects);

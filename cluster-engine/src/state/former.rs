@@ -2,9 +2,9 @@
 //!
 //! How long the cluster waits for a silent node depends on settings, and that node uses the values it last saw. If a
 //! timeout is shortened, a node unaware of the change still runs resources under the longer one. So the others keep
-//! using it until every node that was in contact has seen the change. This applies to:
+//! using it until the leader knows that every node that may run something has applied the change. This applies to:
 //!
-//! 1. The detection time: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose
+//! 1. The grace timeout: SameSubnet..., CrossSubnet... and CrossSite... properties, and the fault domains that choose
 //!    between them.
 //! 2. How long a group may run on an isolated node (`isolation.rs`). An isolated node hears nothing until it is back.
 
@@ -13,42 +13,37 @@ use serde::{Deserialize, Serialize};
 
 use super::config::ClusterConfig;
 use super::objects::{ClusterState, Group, NodeState};
-use crate::{Guid, Millis, Time};
+use crate::{Guid, Millis};
 
-/// After so many of the longer detection times every node that is in contact has applied a change.
-const HEARD_AFTER: u64 = 2;
-
-/// Timeouts that were recently shortened: their previous values, and until when those still apply.
+/// The previous values of timeouts that were shortened.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Former {
-    /// The detection time.
-    pub detection: Option<(Millis, Time)>,
+    pub grace_timeout: Option<Millis>,
     /// How long groups could run while isolated.
-    pub resilience: VecMap<Guid, (Millis, Time)>,
+    pub resilience: VecMap<Guid, Millis>,
+    /// The log entry that last shortened one.
+    pub index: u64,
 }
 
 impl ClusterState {
-    /// How long a node must be silent before its lease has certainly expired. Fencing uses this.
+    /// The longest grace timeout that any node may be using. Fencing goes by it.
     #[must_use]
-    pub fn longest_detection(&self) -> Millis {
-        let former = self.later.former.detection.map_or(Millis(0), |(span, _)| span);
-        self.config.detection().max(former)
+    pub fn longest_grace_timeout(&self) -> Millis {
+        self.config.heartbeats().grace_timeout().max(self.later.former.grace_timeout.unwrap_or_default())
     }
 
     /// For how long the owner of a group may run it without anybody's watch, as far as the owner knows.
     pub(super) fn longest_resilience(&self, group: &Group) -> Millis {
-        let former = self.later.former.resilience.get(&group.id).map_or(Millis(0), |(span, _)| *span);
-        self.resilience(group).max(former)
+        self.resilience(group).max(self.later.former.resilience.get(&group.id).copied().unwrap_or_default())
     }
 
     /// Reads the settings of the cluster again.
     pub(super) fn reload_cluster(&mut self) {
-        let (detection, groups) = (self.config.detection(), self.resilient(self.groups.values()));
+        let (timeout, groups) = (self.config.heartbeats().grace_timeout(), self.resilient(self.groups.values()));
         self.config = ClusterConfig::read(&self.hive).into();
-        let until = self.at + Millis(detection.0 * HEARD_AFTER);
-        if self.config.detection() < detection {
-            let longest = self.longest_detection().max(detection);
-            self.later.former.detection = Some((longest, until));
+        if self.config.heartbeats().grace_timeout() < timeout {
+            let former = &mut self.later.former;
+            (former.grace_timeout, former.index) = (former.grace_timeout.max(Some(timeout)), self.applied);
         }
         self.remember(groups);
     }
@@ -58,36 +53,34 @@ impl ClusterState {
         groups.map(|group| (group.id, self.resilience(group))).filter(|(_, span)| span.0 > 0).collect()
     }
 
-    /// After a change: whoever had more goes on having it for a while.
+    /// Keeps those of the periods `before` a change that it has shortened.
     pub(super) fn remember(&mut self, before: Vec<(Guid, Millis)>) {
-        let until = self.at + Millis(self.longest_detection().0 * HEARD_AFTER);
         for (id, span) in before {
             if self.groups.get(&id).is_some_and(|group| self.resilience(group) < span) {
-                let kept = self.later.former.resilience.entry(id).or_insert((span, until));
-                *kept = (kept.0.max(span), until);
+                let kept = self.later.former.resilience.entry(id).or_insert(span);
+                *kept = span.max(*kept);
+                self.later.former.index = self.applied;
             }
         }
     }
 
-    /// When something of it is over. The owner of a group has to be there to have heard.
-    pub(crate) fn former_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
-        let Former { detection, resilience } = &self.later.former;
-        let heard = resilience.iter().filter(|(id, _)| self.has_heard(**id));
-        detection.map(|(_, until)| until).into_iter().chain(heard.map(|(_, (_, until))| *until))
+    /// The index for a [`Command::ForgetFormerTimeouts`](super::Command::ForgetFormerTimeouts), if that would forget anything.
+    #[must_use]
+    pub fn forgettable_timeouts(&self) -> Option<u64> {
+        let Former { grace_timeout, resilience, index } = &self.later.former;
+        (grace_timeout.is_some() || resilience.keys().any(|group| self.is_owner_up(*group))).then_some(*index)
     }
 
-    pub(super) fn forget_former(&mut self, now: Time) {
-        let over = |until: Time| until <= now;
-        self.later.former.detection.take_if(|(_, until)| over(*until));
-        let known: Vec<Guid> = self.later.former.resilience.keys().copied().filter(|id| self.has_heard(*id)).collect();
-        for id in known {
-            if self.later.former.resilience.get(&id).is_some_and(|(_, until)| over(*until)) {
-                self.later.former.resilience.remove(&id);
-            }
+    /// Does nothing if a timeout was shortened after `index`. An isolated owner has heard nothing, so its periods stay.
+    pub(super) fn forget_former_timeouts(&mut self, index: u64) {
+        if self.later.former.index == index {
+            let mut resilience = std::mem::take(&mut self.later.former.resilience);
+            resilience.retain(|group, _| !self.is_owner_up(*group));
+            self.later.former = Former { grace_timeout: None, resilience, index };
         }
     }
 
-    fn has_heard(&self, group: Guid) -> bool {
+    fn is_owner_up(&self, group: Guid) -> bool {
         let owner = self.groups.get(&group).and_then(|group| self.nodes.get(&group.owner));
         owner.is_none_or(|owner| owner.state == NodeState::Up)
     }

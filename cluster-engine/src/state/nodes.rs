@@ -2,7 +2,7 @@
 
 use clusreg::{Batch, Value};
 
-use super::command::Answer;
+use super::command::{Answer, Removal};
 use super::config::NodeConfig;
 use super::effects::Effects;
 use super::limits;
@@ -58,12 +58,7 @@ impl ClusterState {
             .create_key(&path)
             .set_value("NodeName", Value::sz(name))
             .set_value("Address", Value::sz(address));
-        // Programs may delete what belongs to no object of the engine.
-        let batch = match self.hive.key("NetworkInterfaces") {
-            Some(_) => network::create_interface(batch, self.config.id, id, name, address),
-            None => batch,
-        };
-        self.write(batch, effects);
+        self.try_write(&network::create_interface(batch, self.config.id, id, name, address), effects)?;
         self.next_voter += 1;
         let config = NodeConfig::read(&self.hive, id);
         match self.nodes.get_mut(&id) {
@@ -172,11 +167,13 @@ impl ClusterState {
         Ok(Answer::Done)
     }
 
-    /// The leader has not heard of that life of the node for the threshold.
-    pub(super) fn node_down(&mut self, id: NodeId, incarnation: u64, effects: &mut Effects) -> Result<Answer, Refusal> {
-        let detection = self.config.detection();
-        let (delay, threshold, span) =
-            (self.config.heartbeat_delay, self.config.heartbeat_threshold, self.config.heartbeat_span);
+    pub(super) fn node_down(
+        &mut self,
+        id: NodeId,
+        incarnation: u64,
+        removal: Removal,
+        effects: &mut Effects,
+    ) -> Result<Answer, Refusal> {
         let Some(node) = self.nodes.get_mut(&id).filter(|n| n.incarnation == incarnation && n.state != NodeState::Down)
         else {
             return Ok(Answer::Done);
@@ -188,16 +185,21 @@ impl ClusterState {
         self.later.leaving_until.remove(&id);
         let name = node.config.name.clone();
         if was_member {
-            let notice = effects.event::<1135>(&[&name]);
+            let notice = match removal.is_logged {
+                true => effects.node(
+                    Level::Warning,
+                    Component::Rgp,
+                    &name,
+                    format!("The new membership is without node '{name}'."),
+                ),
+                false => effects.event::<1135>(&[&name]),
+            };
             notice.change = Some(Change::Member(false));
             notice.why = vec![
-                format!(
-                    "no heartbeat for {} ms ({span}Delay {} ms x {span}Threshold {threshold})",
-                    detection.0, delay.0
-                ),
+                self.removal_reason(id, removal.is_pruned),
                 "its groups move when it is certain that it has stopped them itself (fence delay)".to_owned(),
             ];
-            if let Some((interface, network)) = self.wire_of(id) {
+            if let Some((interface, network)) = self.wire_of(id).filter(|_| !removal.is_pruned) {
                 effects.event::<1127>(&[&interface, &name, &network]);
             }
             self.isolate(id, effects);

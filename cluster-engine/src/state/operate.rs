@@ -357,7 +357,6 @@ impl ClusterState {
         self.end_waiting(effects);
         self.end_cold_start(effects);
         self.end_isolation(effects);
-        self.forget_former(at);
         self.end_shutdowns(effects);
         if due(self.later.capacity.balance_at) {
             self.balance(effects);

@@ -1,7 +1,7 @@
 //! Quarantine: a node that repeatedly drops out is barred from joining for a while (reference 7.7).
 //!
 //! `QuarantineThreshold` ungraceful departures within an hour trigger it. It lasts for `QuarantineDuration` or until
-//! cleared. At most a quarter of the nodes are quarantined, so none in a three-node cluster.
+//! cleared. At most a quarter of the nodes are quarantined; of two or three nodes, one.
 
 use super::command::Answer;
 use super::effects::Effects;
@@ -25,7 +25,7 @@ impl ClusterState {
         let threshold = usize::try_from(self.config.quarantine_threshold).unwrap_or(usize::MAX);
         let duration = self.config.quarantine_duration;
         let in_quarantine = self.nodes.values().filter(|n| n.quarantined_until.is_some()).count();
-        let has_room = (in_quarantine + 1) * NODES_PER_QUARANTINED <= self.nodes.len();
+        let has_room = in_quarantine < (self.nodes.len() / NODES_PER_QUARANTINED).max(1);
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.departures.push_back(at);
         while node.departures.front().is_some_and(|first| at.since(*first) >= DEPARTURES_WITHIN) {

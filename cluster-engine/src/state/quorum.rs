@@ -398,6 +398,10 @@ impl ClusterState {
         }
         self.quorum.lineage = lineage;
         self.quorum.forced_by = Some(node);
+        // Nobody else can become a member before this node is one.
+        if self.is_quarantined(node) {
+            self.clear_quarantine(node, effects)?;
+        }
         if let Some(witness) = self.quorum.witness.as_mut() {
             witness.voter = VoterId(self.next_voter);
             witness.host = None;
@@ -418,6 +422,7 @@ impl ClusterState {
                 other.state = NodeState::Down;
                 other.fenced = false;
                 other.down_at = effects.index;
+                self.isolate(id, effects);
             }
         }
         let _ = incarnation;

@@ -7,26 +7,75 @@
 //! 2. Create or delete an object's key: create or delete the object instead.
 //! 3. Give an object a name that is taken or invalid.
 //! 4. Change the identity of the cluster or its nodes, or the node addresses.
+//! 5. Change a value by which objects refer to each other. The commands for those check that what is named exists and that
+//!    there is no cycle, and the engine relies on both.
+//!
+//! Any other value may be written. One of the wrong type or range counts as absent (`config`).
 
 use clusreg::{Batch, Change, ChangeKind, FileTime, Hive, limits};
 
 use super::command::Answer;
 use super::configure::check_name;
 use super::effects::Effects;
-use super::object::folder;
+use super::group_order::{PROVIDERS, SETS};
 use super::objects::ClusterState;
-use super::property::Kind;
+use super::sets::GROUPS;
 use crate::{Guid, Refusal, code};
 
 /// Bytes of the registry that are kept for what the engine writes by itself.
 const RESERVE_BYTES: usize = 2 << 20;
 
+/// The keys whose subkeys are objects, each with the values of those that only commands may change, and the command to use.
+const OBJECT_FOLDERS: [(&str, &[(&str, &str)]); 8] = [
+    ("Nodes", &[("Paused", "node pause")]),
+    (
+        "Groups",
+        &[
+            ("Contains", "resource create"),
+            ("GroupType", "group create"),
+            ("PreferredOwners", "group owners"),
+            (PROVIDERS, "group depend"),
+        ],
+    ),
+    (
+        "Resources",
+        &[
+            ("Type", "resource properties"),
+            ("PossibleOwners", "resource add-owner"),
+            ("DependencyExpression", "resource depend"),
+        ],
+    ),
+    ("ResourceTypes", &[]),
+    (SETS, &[(GROUPS, "group-set"), (PROVIDERS, "group-set")]),
+    ("AffinityRules", &[(GROUPS, "affinity-rule")]),
+    ("Networks", &[("Address", "node run"), ("AddressMask", "node run")]),
+    ("NetworkInterfaces", &[("Address", "node run")]),
+];
+
 impl ClusterState {
-    /// A batch from outside.
+    /// A client's batch.
     pub(super) fn registry(&mut self, batch: &Batch, effects: &mut Effects) -> Result<Answer, Refusal> {
+        self.write_checked(batch, effects, |before, after, changes| {
+            changes.iter().try_for_each(|change| check_structure(before, after, change))
+        })
+    }
+
+    /// A batch of an import, which has matched objects and translated their references itself.
+    pub(super) fn write_imported(&mut self, batch: &Batch, effects: &mut Effects) -> Result<Answer, Refusal> {
+        self.write_checked(batch, effects, |_, _, _| Ok(()))
+    }
+
+    /// `check` gets the registry before and after.
+    fn write_checked(
+        &mut self,
+        batch: &Batch,
+        effects: &mut Effects,
+        check: impl FnOnce(&Hive, &Hive, &[Change]) -> Result<(), Refusal>,
+    ) -> Result<Answer, Refusal> {
         let before = self.hive.clone();
         let changes = self.apply_batch(batch, effects)?;
-        if let Err(refusal) = self.check_objects(&before, &changes) {
+        if let Err(refusal) = self.check_objects(&before, &changes).and_then(|()| check(&before, &self.hive, &changes))
+        {
             self.hive = before;
             return Err(refusal);
         }
@@ -74,10 +123,6 @@ impl ClusterState {
             return Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Key", lost));
         }
         for Change { path, kind } in changes {
-            if matches!(kind, ChangeKind::KeyCreated) && is_object_key(path) {
-                let text = format!("The key '{path}' is reserved for an object. Create the object instead.");
-                return Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Key", path));
-            }
             let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else { continue };
             let (top, id) = path.split_once('\\').unwrap_or((path, ""));
             let is = |known: &str, value: &str| {
@@ -113,9 +158,37 @@ impl ClusterState {
     }
 }
 
-/// Whether a path names the key of a node, group, resource or resource type. The engine creates those with their objects.
+/// Whether a path names the key of an object. The engine creates those with their objects.
 pub(super) fn is_object_key(path: &str) -> bool {
     let Some((top, name)) = path.split_once('\\') else { return false };
-    let kinds = [Kind::Node, Kind::Group, Kind::Resource, Kind::ResourceType];
-    !name.contains('\\') && kinds.into_iter().any(|kind| cluster_api::names::same(folder(kind), top))
+    !name.contains('\\') && OBJECT_FOLDERS.iter().any(|(folder, _)| cluster_api::names::same(folder, top))
+}
+
+/// Refuses a change that only a command may make.
+fn check_structure(before: &Hive, after: &Hive, Change { path, kind }: &Change) -> Result<(), Refusal> {
+    let same = cluster_api::names::same;
+    let mut names = path.split('\\');
+    let (top, depth) = (names.next().unwrap_or_default(), names.count());
+    let references = OBJECT_FOLDERS.iter().find(|(folder, _)| same(folder, top)).map(|(_, references)| *references);
+    let is_quorum = same(top, "Quorum") && depth == 0;
+    let text = match kind {
+        // A network or an interface is no more than its key, and has no command.
+        ChangeKind::KeyCreated if is_object_key(path) && !same(top, "Networks") && !same(top, "NetworkInterfaces") => {
+            format!("The key '{path}' would be that of an object which does not exist. Create the object instead.")
+        }
+        ChangeKind::KeyDeleted if is_quorum || references.is_some() && depth <= 1 => {
+            format!("The key '{path}' belongs to an object of the cluster. Delete the object instead.")
+        }
+        ChangeKind::KeyCreated | ChangeKind::KeyDeleted => return Ok(()),
+        ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name } => {
+            let reference =
+                references.filter(|_| depth == 1).and_then(|all| all.iter().find(|(known, _)| same(known, name)));
+            let command = if is_quorum { Some("quorum set") } else { reference.map(|(_, command)| *command) };
+            let Some(command) = command.filter(|_| before.value(path, name) != after.value(path, name)) else {
+                return Ok(());
+            };
+            format!("Only the Cluster service can write '{name}' of '{path}'. See `cluster {command} --help`.")
+        }
+    };
+    Err(Refusal::new(code::ERROR_ACCESS_DENIED, text).fact("Key", path))
 }

@@ -16,7 +16,7 @@ use super::property::Kind;
 use crate::{Component, Guid, Level, Refusal, code};
 
 /// Value with the ids of the groups in a set or a rule.
-const GROUPS: &str = "Groups";
+pub(super) const GROUPS: &str = "Groups";
 /// The greatest kind of affinity rule: None 0, SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode 4.
 const MAX_RULE_TYPE: u32 = 4;
 /// How many sets and rules there may be.
@@ -182,7 +182,7 @@ impl ClusterState {
             }
         }
         self.refuse_circle(dependent, &name, &providers)?;
-        self.write(Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), effects);
+        self.try_write(&Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)), effects)?;
         self.touch_all(effects);
         effects.tell(Level::Information, Component::Rcm, None, format!("The dependencies of '{name}' were changed."));
         Ok(Answer::Done)

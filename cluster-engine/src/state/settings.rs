@@ -143,7 +143,7 @@ impl ClusterState {
             }
             batch = batch.create_key(object.key()).set_value("Priority", Value::dword(place));
         }
-        self.write(batch, effects);
+        self.try_write(&batch, effects)?;
         Ok(Answer::Done)
     }
 

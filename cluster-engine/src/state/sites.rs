@@ -3,30 +3,26 @@
 //! `FaultDomainId` of a node names its site, then its location within the site: `Oslo`, `Oslo/Rack 2`,
 //! `Oslo/Rack 2/Chassis 1`. A node without one is its own domain. Three things follow:
 //!
-//! 1. Nodes are declared down after SameSubnetDelay times SameSubnetThreshold. If any two share no network, the
-//!    CrossSubnet properties apply; if they are at different sites, the CrossSite ones. All nodes use one timeout,
-//!    because leases depend on it.
+//! 1. A node misses another by the SameSubnet properties; by the CrossSubnet ones if they share no network, and by the
+//!    CrossSite ones if they are at different sites (`heartbeats`).
 //! 2. Placement tries the group's `PreferredSite`, then its current site, then the cluster's preferred site.
 //! 3. If only nodes vote and their number is even, one outside the cluster's preferred site gives up its vote.
 
 use clusreg::{Hive, VecMap, VecSet};
 
 use super::objects::{ClusterState, Group};
-use super::property::{self, Kind};
-use crate::{Guid, Millis, NodeId};
+use crate::{Guid, NodeId};
 
 /// What a domain is called, from the site downwards.
 const LEVELS: [&str; 3] = ["Site", "Rack", "Chassis"];
 
-/// Heartbeats of the whole cluster: which properties count, how long between two, and how many may be missed.
-pub(super) fn heartbeats(hive: &Hive) -> (&'static str, Millis, u32) {
-    let span = match () {
+/// Which heartbeat properties apply to the two nodes that are farthest apart.
+pub(super) fn widest_span(hive: &Hive) -> &'static str {
+    match () {
         () if sites(hive).len() > 1 => "CrossSite",
         () if has_subnets(hive) => "CrossSubnet",
         () => "SameSubnet",
-    };
-    let number = |what| property::dword(hive.values(""), Kind::Cluster, &format!("{span}{what}"));
-    (span, Millis(u64::from(number("Delay"))), number("Threshold"))
+    }
 }
 
 /// The parts of a node's `FaultDomainId`.
@@ -81,6 +77,10 @@ impl ClusterState {
     /// The site of a node.
     fn site(&self, node: NodeId) -> Option<&str> {
         self.nodes.get(&node)?.config.domain.first().map(String::as_str)
+    }
+
+    pub(super) fn are_at_different_sites(&self, a: NodeId, b: NodeId) -> bool {
+        self.site(a).zip(self.site(b)).is_some_and(|(a, b)| !cluster_api::names::same(a, b))
     }
 
     /// How near a node is to where a group belongs; the least is the best.

@@ -83,12 +83,10 @@ impl Later {
 
     /// Cluster time was wrong by so much.
     pub(super) fn correct(&mut self, ahead: Millis) {
-        let Later { cold, began, leaving_until, evicted_at, capacity, isolated, former, .. } = self;
+        let Later { cold, began, leaving_until, evicted_at, capacity, isolated, .. } = self;
         let ColdStart { until, last_start: _, kept: _, waiting: _, started: _ } = cold;
         let Capacity { balance_at, preempted: _ } = capacity;
-        let Former { detection, resilience } = former;
-        let ends = detection.iter_mut().chain(resilience.values_mut()).map(|(_, until)| until);
-        let single = until.iter_mut().chain(evicted_at).chain(balance_at).chain(ends);
+        let single = until.iter_mut().chain(evicted_at).chain(balance_at);
         let nodes = leaving_until.values_mut().chain(isolated.values_mut());
         single.chain(began.values_mut()).chain(nodes).for_each(|at| *at = *at - ahead);
     }

@@ -74,6 +74,6 @@ impl ClusterState {
         let Later { cold, leaving_until, capacity, .. } = &self.later;
         let later = leaving_until.values().copied().chain(cold.until).chain(capacity.balance_at);
         let all = nodes.flatten().chain(self.whole.until).chain(later);
-        all.chain(self.group_order_deadlines()).chain(self.isolation_deadlines()).chain(self.former_deadlines()).min()
+        all.chain(self.group_order_deadlines()).chain(self.isolation_deadlines()).min()
     }
 }

@@ -66,9 +66,10 @@ impl Cluster {
     pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, Refusal> {
         self.requests += 1;
         let id = RequestId { node: NodeId(1), incarnation: 7, sequence: self.requests };
-        let proposals = vec![Proposal { id, done_below: self.requests, command }];
+        let proposals = vec![Proposal { id, done_below: self.requests, command: command.clone() }];
         let applied = self.state.apply(self.state.applied + 1, &LogBatch { at: self.now, proposals });
-        self.state.check().expect("every entry leaves a consistent state");
+        assert_eq!(applied.panics, [""; 0], "{command:?}");
+        assert_eq!(self.state.check(), Ok(()), "after {command:?}");
         self.told.extend(applied.notices.into_iter().map(Arc::unwrap_or_clone));
         applied.outcomes.into_iter().next().expect("one proposal, one outcome").1
     }
@@ -146,7 +147,7 @@ impl Cluster {
     /// A node falls silent, and nothing of it can be running.
     pub(crate) fn lose(&mut self, node: u32) {
         let (node, incarnation) = (NodeId(node), self.state.nodes[&NodeId(node)].incarnation);
-        self.must(Command::NodeDown { node, incarnation });
+        self.must(Command::NodeDown { node, incarnation, removal: cluster_engine::state::Removal::default() });
         let down_at = self.state.nodes[&node].down_at;
         self.must(Command::NodeFenced { node, incarnation, down_at });
         self.work();

@@ -27,7 +27,11 @@ fn delays_go_on_when_cluster_time_is_corrected() {
     cluster.must(Command::FailResource { resource });
     report(&mut cluster, Status::Terminated);
     for incarnation in 8..11 {
-        cluster.must(Command::NodeDown { node: NodeId(4), incarnation: incarnation - 1 });
+        cluster.must(Command::NodeDown {
+            node: NodeId(4),
+            incarnation: incarnation - 1,
+            removal: cluster_engine::state::Removal::default(),
+        });
         let (address, version) = ("127.0.0.1:4".to_owned(), "1".to_owned());
         let _ = cluster.ask(Command::NodeStarted { node: NodeId(4), incarnation, address, version });
     }

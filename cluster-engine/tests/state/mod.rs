@@ -6,6 +6,7 @@ mod check;
 mod clusters;
 mod correction;
 mod every_kind;
+mod fatal_commands;
 mod former;
 mod functional_level;
 mod import;

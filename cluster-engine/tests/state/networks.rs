@@ -41,7 +41,11 @@ fn each_subnet_is_a_network() {
     }
     assert_eq!(cluster.state.hive, before);
     cluster.must(Command::EvictNode { node: NodeId(3) });
-    cluster.must(Command::NodeDown { node: NodeId(3), incarnation: 7 });
+    cluster.must(Command::NodeDown {
+        node: NodeId(3),
+        incarnation: 7,
+        removal: cluster_engine::state::Removal::default(),
+    });
     cluster.must(Command::NodeFenced { node: NodeId(3), incarnation: 7, down_at: cluster.state.applied });
     let left = cluster.state.config.networks.iter().map(|network| network.interfaces.len()).collect::<Vec<_>>();
     assert_eq!(left, [2, 2], "an evicted node leaves none");

@@ -1,7 +1,7 @@
 //! A quorum device: a disk or a share that every machine can reach, as long as its storage path is not cut.
 //!
-//! It holds three things, each updated atomically: the reservation [`Record`], the witness's ownership [`Epoch`], and
-//! the witness's stores, one per lineage, voter id and epoch. The reservation rules are in [`reservation`]; the world
+//! It holds, each updated atomically: the reservation [`Record`], the witness's ownership [`Epoch`], host heartbeats and grace
+//! requests, and the witness's stores, one per lineage, voter id and epoch. The reservation rules are in [`reservation`]; the world
 //! decides how and when a machine uses the device.
 
 pub mod reservation;
@@ -9,7 +9,7 @@ pub mod reservation;
 use clusreg::VecMap;
 use cluster_engine::quorum::Witness;
 use cluster_engine::replica::{Stored, VoterId};
-use cluster_engine::{Lineage, NodeId};
+use cluster_engine::{DeviceRecord, Lineage, NodeId};
 
 pub use self::reservation::{Challenge, Defence, Holder, Record, Step, Terms};
 
@@ -51,6 +51,10 @@ pub struct Device {
     /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage, because two
     /// lineages forced at the same time assign the same id to different voters.
     pub stores: VecMap<(Lineage, VoterId), VecMap<u64, Stored>>,
+    /// The last one of each of the newest epochs.
+    pub host_heartbeats: VecMap<u64, DeviceRecord>,
+    /// The last one of each node.
+    pub grace_requests: VecMap<NodeId, DeviceRecord>,
     /// How the reservation is defended and challenged.
     pub terms: Terms,
     /// Maximum access latency, ms; 0 is a healthy device.
@@ -72,6 +76,8 @@ impl Device {
             record: Record::default(),
             epoch: None,
             stores: VecMap::new(),
+            host_heartbeats: VecMap::new(),
+            grace_requests: VecMap::new(),
             terms,
             slow: 0,
             is_broken: false,
@@ -99,6 +105,8 @@ impl Device {
         self.record = Record { serial: self.record.serial + 1, ..Record::default() };
         self.epoch = None;
         self.stores.clear();
+        self.host_heartbeats.clear();
+        self.grace_requests.clear();
         self.wiped += 1;
     }
 

@@ -11,9 +11,23 @@ use crate::world::World;
 /// Describes what has not settled; empty if everything has.
 #[must_use]
 pub fn unsettled(world: &World) -> String {
+    let mut what = unsettled_nodes(world);
+    let Some(newest) = world.newest_state() else { return what };
+    for group in newest.groups.values().filter(|g| g.moving.is_some()) {
+        let _ = write!(what, "group {} is moving; ", group.config.name);
+    }
+    for resource in newest.resources.values() {
+        unsettled_resource(world, newest, resource, &mut what);
+    }
+    what
+}
+
+/// The same for the membership alone, whatever the groups are configured to do.
+#[must_use]
+pub fn unsettled_nodes(world: &World) -> String {
     let mut what = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };
-    for machine in world.machines.values() {
+    for machine in world.machines.values().filter(|machine| newest.nodes.contains_key(&machine.id)) {
         let Some(state) = world.state_of(machine.id) else {
             let _ = write!(what, "node {} has no state; ", machine.id);
             continue;
@@ -34,12 +48,6 @@ pub fn unsettled(world: &World) -> String {
     }
     for node in newest.nodes.values().filter(|n| n.state != NodeState::Up) {
         let _ = write!(what, "node {} is {:?}; ", node.id, node.state);
-    }
-    for group in newest.groups.values().filter(|g| g.moving.is_some()) {
-        let _ = write!(what, "group {} is moving; ", group.config.name);
-    }
-    for resource in newest.resources.values() {
-        unsettled_resource(world, newest, resource, &mut what);
     }
     what
 }

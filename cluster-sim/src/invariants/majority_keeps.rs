@@ -1,13 +1,13 @@
-//! `majority_keeps`: a connected majority keeps its resources when one node dies. None of its nodes loses its lease
-//! (event 1177) before the next leader is elected.
+//! `majority_keeps`: when one node dies or stops, no role on the side that goes on is interrupted. None of its nodes loses
+//! quorum (event 1177), whether it has to elect a leader or to arbitrate for the witness.
 //!
 //! This is not guaranteed under concurrent faults: cut, lossy or slow links, frozen services, disks too slow for three
-//! writes within a lease, or a second crash. Nor is it when a quorum device votes, since arbitration outlasts a lease.
-//! So it is checked only in storms without these.
+//! writes within a lease, or a second crash. So it is checked only in storms without these.
 
 use std::collections::VecDeque;
 
 use clusreg::VecSet;
+use cluster_engine::state::{Node, NodeState};
 use cluster_engine::{Millis, NodeId, Time};
 
 use super::{Broken, Look};
@@ -42,6 +42,13 @@ impl MajorityKeeps {
             Seen::Notice { .. } | Seen::Reply { .. } | Seen::Read { .. } | Seen::Act(_) => None,
         });
         let Some(node) = lost else { return Ok(()) };
+        // A node that was still joining, or is itself stopping, is not on the side that goes on.
+        let is_member = |own: &Node| {
+            own.state == NodeState::Up && !own.leaving && own.incarnation == world.machines[&node].incarnation
+        };
+        if !world.state_of(node).and_then(|state| state.nodes.get(&node)).is_some_and(is_member) {
+            return Ok(());
+        }
         let detection = world.state_of(node).map_or(Millis(0), |state| state.config.detection());
         let is_recent = |at: &Time| world.now.since(*at).0 < detection.0 * DETECTIONS;
         let recent: Vec<&(Time, NodeId)> = self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
@@ -62,9 +69,10 @@ impl MajorityKeeps {
         let is_well = weather.loss == 0
             && weather.delay_max <= WIRE_MS
             && world.is_whole()
-            && world.devices.is_empty()
+            && world.storage_cuts.is_empty()
             && !world.machines.values().any(|m| m.frozen || m.rejoining.is_some() || is_slow(m));
-        if !is_well {
+        // What happened before the first check is not known.
+        if !is_well || self.awake.is_empty() {
             self.unwell = Some(world.now);
         }
         let lives = || world.machines.values().filter(|m| m.is_awake()).map(|m| (m.id, m.incarnation));
@@ -83,13 +91,16 @@ impl MajorityKeeps {
         }
     }
 
-    /// Do the nodes that are awake have a majority of the votes, as each of them knows these?
+    /// Do the members that are awake, and the witness, have a majority of the votes, as each of them knows these?
     fn is_majority(&self, world: &World) -> bool {
-        let voters: VecSet<_> =
-            self.awake.iter().filter_map(|(id, _)| world.machines.get(id)).map(|m| m.voter).collect();
         self.awake.iter().filter_map(|(id, _)| world.state_of(*id)).all(|state| {
+            // A node that is still joining does not count, as on Windows.
+            let has_joined =
+                |node: &&Node| node.state == NodeState::Up && self.awake.contains(&(node.id, node.incarnation));
+            let voters: VecSet<_> = state.nodes.values().filter(has_joined).map(|node| node.voter).collect();
             let votes = &state.quorum.voters.voters;
-            2 * votes.intersection(&voters).count() > votes.len()
+            let witness = state.quorum.witness.as_ref().is_some_and(|witness| votes.contains(&witness.voter));
+            2 * (votes.intersection(&voters).count() + usize::from(witness)) > votes.len()
         })
     }
 }

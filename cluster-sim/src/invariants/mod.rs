@@ -3,8 +3,10 @@
 pub mod acknowledged_is_kept;
 pub mod changes_notified;
 pub mod dependency_order;
+pub mod fenced_has_stopped;
 pub mod heals;
 pub mod majority_keeps;
+pub mod no_panic;
 pub mod one_host;
 pub mod one_quorum;
 pub mod one_reply;
@@ -97,7 +99,9 @@ impl Invariants {
             return Ok(());
         }
         let look = Look { world, facts, seen, only: world.machines.get(&world.stepped).filter(|_| is_one_step) };
+        no_panic::check(look)?;
         self.one_host.check(look)?;
+        fenced_has_stopped::check(look)?;
         self.same_state.check(look)?;
         changes_notified::check(look)?;
         quorum_first::check(look)?;

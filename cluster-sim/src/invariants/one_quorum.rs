@@ -46,7 +46,11 @@ impl OneQuorum {
                         return Err(Broken::new("one_quorum", text));
                     }
                 }
-                Fact::Asked { .. } | Fact::Called(_) | Fact::Applied { .. } | Fact::Updated { .. } => {}
+                Fact::Asked { .. }
+                | Fact::Called(_)
+                | Fact::Applied { .. }
+                | Fact::Updated { .. }
+                | Fact::Panicked { .. } => {}
             }
         }
         Ok(())

@@ -46,7 +46,8 @@ impl PendingBounded {
                 self.since.insert(key, (resource.generation, since));
                 let of_type = || state.types.get(&cluster_api::names::fold(&resource.config.type_name));
                 let limit = resource.config.pending_timeout.or_else(|| of_type().map(|t| t.config.pending_timeout));
-                let limit = Millis(limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0);
+                let limit =
+                    Millis(limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0 + state.config.detection().0);
                 let waited = world.now.since(since);
                 if waited > limit {
                     let text = format!(

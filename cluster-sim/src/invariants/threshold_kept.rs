@@ -24,6 +24,8 @@ pub struct ThresholdKept {
     restarts: VecMap<(Lineage, String), VecDeque<Time>>,
     failovers: VecMap<(Lineage, String), VecDeque<Time>>,
     told: VecMap<Lineage, LogPlace>,
+    /// Cluster time and world time of the last notice.
+    times: VecMap<Lineage, (Time, Time)>,
     /// What each machine had applied last, and the resources then.
     known: VecMap<u32, (u64, SharedMap<Guid, Resource>)>,
 }
@@ -41,6 +43,13 @@ impl ThresholdKept {
                 continue;
             }
             self.told.insert(lineage, place);
+            // A forced cluster goes on from the time of its old log, and later jumps to the present. Failures age by that jump.
+            let before = self.times.insert(lineage, (notice.at, look.world.now));
+            let has_jumped =
+                |(at, now): (Time, Time)| notice.at.since(at).0 > look.world.now.since(now).0 + CLOCKS_OFF.0;
+            if lineage != Lineage::default() && before.is_some_and(has_jumped) {
+                self.restarts.retain(|(of, _), _| *of != lineage);
+            }
             let Some(state) = look.world.state_of(*node) else { continue };
             match subject {
                 Subject::Resource(name) if notice.words.contains("will be restarted in") => {

@@ -49,6 +49,8 @@ pub enum Act {
         b: NodeId,
         network: usize,
     },
+    /// Every link between these two sets of nodes is cut.
+    Partition(Vec<NodeId>, Vec<NodeId>),
     MendAll,
     Behave(Guid, Behaviour),
     Fail(Guid),
@@ -95,6 +97,7 @@ impl Act {
             Act::CutLink { a, b, network } => {
                 world.network(*network).into_iter().for_each(|network| world.cut_link(*a, *b, network, true));
             }
+            Act::Partition(left, right) => left.iter().for_each(|a| right.iter().for_each(|b| world.cut(*a, *b, true))),
             Act::MendAll => world.mend_wires(),
             Act::Behave(resource, how) => {
                 world.behaviours.insert(*resource, *how);
@@ -149,6 +152,10 @@ impl fmt::Display for Act {
             Act::Cut { a, b, one_way: false } => write!(f, "cut {a} - {b}"),
             Act::Mend { a, b } => write!(f, "mend {a} - {b}"),
             Act::CutLink { a, b, network } => write!(f, "cut {a} - {b} on network {}", network + 1),
+            Act::Partition(left, right) => {
+                let names = |side: &[NodeId]| side.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(" ");
+                write!(f, "partition {} | {}", names(left), names(right))
+            }
             Act::MendAll => f.write_str("mend everything"),
             Act::Behave(resource, how) => write!(f, "{resource} will {how:?}"),
             Act::Fail(resource) => write!(f, "{resource} fails"),

@@ -30,6 +30,8 @@ pub fn busy(seed: u64, seconds: u64) -> Outcome {
         dynamic_quorum: true,
         slow_witness: 0,
         skew: false,
+        heartbeat_delay: 250,
+        heartbeat_threshold: 4,
         ..Settings::of(seed, Kind::Any)
     };
     let burst = WRITES_PER_S / BURSTS_PER_S;

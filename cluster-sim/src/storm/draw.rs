@@ -2,7 +2,7 @@
 
 use cluster_engine::call::MonitorKey;
 use cluster_engine::quorum::{HYBRID_SIZE, LEGACY_SIZE, Model, Witness};
-use cluster_engine::state::{Command, Failback};
+use cluster_engine::state::{Command, Failback, Node, NodeState, Object};
 use cluster_engine::{Guid, NodeId};
 
 use super::act::Act;
@@ -14,6 +14,8 @@ use crate::world::World;
 
 /// After a change of the quorum, its owner is struck within so many ms.
 const STRIKE_WITHIN: u64 = 400;
+/// In storms of the kind `reconfiguring`, a fault follows a change of the configuration within so many ms.
+const FAULT_WITHIN: u64 = 20;
 /// A tick of engines in simulated clusters, ms: nodes that start whole ticks apart tick in step.
 const TICK: u64 = 25;
 
@@ -34,17 +36,30 @@ pub(super) struct Drawing {
     dice: Dice,
     /// The quorum has just been changed: the next act strikes its owner.
     strikes_next: bool,
+    /// The configuration has just been changed: the next act is a fault.
+    faults_next: bool,
     has_forced: bool,
+    /// Of the present episode of [`Kind::Splitting`].
+    faults_left: u64,
+    /// The next act of that episode follows at once.
+    is_burst: bool,
 }
 
 impl Drawing {
     pub(super) fn new(dice: Dice) -> Drawing {
-        Drawing { dice, strikes_next: false, has_forced: false }
+        Drawing { dice, strikes_next: false, faults_next: false, has_forced: false, faults_left: 0, is_burst: false }
     }
 
     /// How long until the next act, ms.
     pub(super) fn wait(&mut self, settings: &Settings) -> u64 {
-        let pace = if self.strikes_next { STRIKE_WITHIN / 2 } else { settings.pace };
+        if self.faults_next {
+            return self.dice.between(1, FAULT_WITHIN);
+        }
+        let pace = match (self.is_burst, self.strikes_next) {
+            (true, _) => STRIKE_WITHIN / 4 * settings.scale(),
+            (false, true) => STRIKE_WITHIN / 2,
+            (false, false) => settings.pace,
+        };
         let wait = self.dice.between(1, pace * 2);
         if settings.one_by_one { wait.next_multiple_of(TICK) } else { wait }
     }
@@ -59,11 +74,36 @@ impl Drawing {
         if settings.networks > 1 && node != other && self.dice.chance(700) {
             return Some(self.link(settings, world, node, other));
         }
+        if settings.kind == Kind::Splitting {
+            return self.split(settings, world, cast, (node, other), group);
+        }
         if settings.one_by_one {
-            return Some(one_by_one(world, node, self.dice.chance(700)));
+            let is_stopping = |node: &Node| node.state == NodeState::Up && node.leaving;
+            if world.newest_state()?.nodes.values().any(is_stopping) && world.machines.values().all(|m| m.is_awake()) {
+                return None;
+            }
+            return Some(match one_by_one(world, node, self.dice.chance(700)) {
+                Act::Kill(node) if settings.kind == Kind::Surviving && self.dice.chance(300) => Act::Stop(node),
+                act => act,
+            });
+        }
+        if settings.kind == Kind::Administering && !self.faults_next && self.dice.chance(600) {
+            self.faults_next = self.dice.chance(100);
+            return Some(Act::Client(other, super::administrator::command(&mut self.dice, world.newest_state()?)));
         }
         if std::mem::take(&mut self.strikes_next) {
             return self.strike_owner(settings, world, cast);
+        }
+        if std::mem::take(&mut self.faults_next) {
+            return Some(match self.dice.between(0, 3) {
+                0 if node != other => Act::Cut { a: node, b: other, one_way: false },
+                1 => Act::Client(other, self.reconfigure(settings, node, group, cast)),
+                _ => Act::Kill(node),
+            });
+        }
+        if settings.kind == Kind::Reconfiguring && self.dice.chance(150) {
+            self.faults_next = self.dice.chance(600);
+            return Some(Act::Client(other, self.reconfigure(settings, node, group, cast)));
         }
         if settings.backups && self.dice.chance(BACKUPS) {
             return Some(if self.dice.chance(600) { Act::Backup(node) } else { Act::PutBack(node) });
@@ -101,6 +141,55 @@ impl Drawing {
             98..=99 if !cast.groups.is_empty() => Some(Act::Client(other, Command::ClearQuarantine { node })),
             _ => Some(self.requests(settings, node)),
         }
+    }
+
+    /// Episodes: everything is mended and settles; then the network splits and the host of the witness stalls.
+    fn split(
+        &mut self,
+        settings: &Settings,
+        world: &World,
+        cast: &Cast,
+        pair: (NodeId, NodeId),
+        group: Guid,
+    ) -> Option<Act> {
+        let (node, other) = pair;
+        let host = world.machines.values().find(|m| m.hosting.is_some()).map(|m| m.id);
+        if self.faults_left == 0 {
+            let up = world.newest_state()?.up_nodes();
+            self.is_burst = false;
+            return Some(match (world.machines.values().find(|m| !m.is_awake()), world.storage_cuts.first()) {
+                _ if !world.cuts.is_empty() => Act::MendAll,
+                (Some(machine), _) if machine.frozen => Act::Thaw(machine.id),
+                (Some(machine), _) => Act::Start(machine.id),
+                (None, Some(cut)) => Act::CutStorage(*cut, false),
+                (None, None) if host.is_none() || up.len() < world.machines.len() => Act::Write(node, 1),
+                (None, None) => {
+                    (self.faults_left, self.is_burst) = (self.dice.between(4, 16), true);
+                    Act::Client(other, Command::MoveGroup { group, to: Some(node) })
+                }
+            });
+        }
+        self.faults_left -= 1;
+        let host = host.unwrap_or(node);
+        let was_burst = std::mem::replace(&mut self.is_burst, world.cuts.is_empty() || self.dice.chance(400));
+        if world.cuts.is_empty() && was_burst {
+            let side = self.dice.between(1, (1 << world.machines.len()) - 2);
+            let (left, right) = world.machines.keys().partition(|id| (side >> (id.0 - 1)) & 1 == 1);
+            return Some(Act::Partition(left, right));
+        }
+        Some(match self.dice.between(0, 15) {
+            0 | 1 => Act::Freeze(host),
+            2..=4 => Act::Thaw(world.machines.values().find(|m| m.frozen).map_or(node, |m| m.id)),
+            5 | 6 => Act::CutStorage(host, true),
+            7 | 8 => Act::CutStorage(world.storage_cuts.first().copied().unwrap_or(node), false),
+            9 => Act::Kill(if self.dice.chance(600) { host } else { node }),
+            10 => Act::Start(world.machines.values().find(|m| m.engine.is_none()).map_or(node, |m| m.id)),
+            11 | 12 => Act::Mend { a: node, b: other },
+            13 => Act::SlowDevice(cast.device?, *self.dice.pick(&[0, 0, 80, 400, 900])? * settings.scale()),
+            14 => Act::Client(host, self.switch(settings, node, cast)),
+            _ if settings.disks => Act::Client(host, self.reconfigure(settings, node, group, cast)),
+            _ => Act::Write(node, 2),
+        })
     }
 
     /// Of one network after the other wires are cut, and mended together.
@@ -158,6 +247,17 @@ impl Drawing {
         }
     }
 
+    /// A change of the votes, or of a time on which leases and fencing rest.
+    fn reconfigure(&mut self, settings: &Settings, node: NodeId, group: Guid, cast: &Cast) -> Command {
+        let (object, name, values): (_, _, &[u32]) = match self.dice.between(0, 5) {
+            0..=2 => (Object::Cluster, "SameSubnetThreshold", &[4, 4, 6, 20]),
+            3 => (Object::Group(group), "ResiliencyPeriod", &[0, 1, 6]),
+            _ => return self.switch(settings, node, cast),
+        };
+        let value = self.dice.pick(values).copied().map(clusreg::Value::dword);
+        Command::SetProperties { object, values: vec![(name.to_owned(), value)] }
+    }
+
     /// Another quorum: the same device under another model, or none.
     fn switch(&mut self, settings: &Settings, node: NodeId, cast: &Cast) -> Command {
         let kind = settings.model.witness().unwrap_or(Witness::Disk);
@@ -167,7 +267,7 @@ impl Drawing {
             2 if settings.model != Model::DiskOnly => {
                 let values =
                     vec![("NodeWeight".to_owned(), Some(clusreg::Value::dword(u32::from(self.dice.chance(500)))))];
-                return Command::SetProperties { object: cluster_engine::state::Object::Node(node), values };
+                return Command::SetProperties { object: Object::Node(node), values };
             }
             _ => (cast.device, HYBRID_SIZE),
         };
@@ -205,10 +305,13 @@ impl Drawing {
     }
 }
 
-/// Quorum is forced where there is none, and where nobody sleeps who would wake up with it.
+/// Quorum is forced where there is none, and where nobody sleeps who would wake up with it. Nor may anything run
+/// that has outlived its service: a forced node with an old log cannot know of that.
 fn may_force(world: &World) -> bool {
-    let is_quorate = |m: &crate::machine::Machine| m.engine.as_ref().is_some_and(|e| e.is_quorate(m.clock(world.now)));
-    !world.machines.values().any(|m| is_quorate(m) || m.frozen)
+    let goes_on = |m: &crate::machine::Machine| {
+        m.engine.as_ref().is_some_and(|e| e.is_quorate(m.clock(world.now)) || e.is_in_grace(m.clock(world.now)))
+    };
+    !world.machines.values().any(|m| goes_on(m) || m.frozen || !m.isolated_until.is_empty())
 }
 
 /// Whoever is away comes back; when all are there one dies.

@@ -23,7 +23,7 @@ pub enum Kind {
     Dying,
     /// The disk alone votes, it is slow, and its owner is frozen, killed and cut off from it all the time.
     Disk,
-    /// Nodes and a disk vote, and the quorum model changes while owners die.
+    /// Nodes and a witness vote, and the quorum model changes while owners die.
     Takeover,
     /// Resources that fail all the time, and nobody interferes.
     Failing,
@@ -43,18 +43,28 @@ pub enum Kind {
     Backups,
     /// Two networks, one of which loses links while nodes die one by one. Survivors must be unaffected.
     Links,
+    /// One to four nodes, most often two with a witness. Votes, heartbeat thresholds and resiliency periods are changed within
+    /// milliseconds of faults.
+    Reconfiguring,
+    /// As `Losing`, with two or four nodes and a witness that is needed. Its host dies too, and nodes stop cleanly.
+    Surviving,
+    /// Two or four nodes and a witness that is slow to be won. The network splits while the host of the witness stalls.
+    Splitting,
+    /// An administrator gives every kind of order, sets every property and writes into the keys of objects, within
+    /// milliseconds of faults.
+    Administering,
 }
 
 /// An unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links"
+    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links, reconfiguring, surviving, splitting, administering"
 )]
 pub struct UnknownKind(pub String);
 
 impl Kind {
     /// Every kind of storm.
-    pub const ALL: [Kind; 16] = [
+    pub const ALL: [Kind; 20] = [
         Kind::Any,
         Kind::Nodes,
         Kind::Freezing,
@@ -71,6 +81,10 @@ impl Kind {
         Kind::Losing,
         Kind::Backups,
         Kind::Links,
+        Kind::Reconfiguring,
+        Kind::Surviving,
+        Kind::Splitting,
+        Kind::Administering,
     ];
 
     /// The word for it on a command line.
@@ -93,6 +107,10 @@ impl Kind {
             Kind::Losing => "losing",
             Kind::Backups => "backups",
             Kind::Links => "links",
+            Kind::Reconfiguring => "reconfiguring",
+            Kind::Surviving => "surviving",
+            Kind::Splitting => "splitting",
+            Kind::Administering => "administering",
         }
     }
 }
@@ -117,7 +135,7 @@ impl Settings {
     #[must_use]
     pub fn of(seed: u64, kind: Kind) -> Settings {
         let drawn = Settings { kind, ..Settings::draw(seed) };
-        match kind {
+        let settings = match kind {
             Kind::Any => drawn,
             Kind::Nodes => drawn.nodes_only(),
             Kind::Freezing => drawn.freezing(),
@@ -134,6 +152,39 @@ impl Settings {
             Kind::Losing => drawn.losing(),
             Kind::Backups => drawn.backing_up(),
             Kind::Links => Settings { networks: 2, pace: 700, ..drawn.losing() },
+            Kind::Reconfiguring => drawn.reconfiguring(),
+            Kind::Surviving => drawn.surviving(),
+            Kind::Splitting => drawn.splitting(),
+            Kind::Administering => {
+                Settings { kills: true, cuts: true, wipes: false, forces: false, pace: 200, ..drawn }
+            }
+        };
+        Settings { pace: settings.pace * settings.scale(), length: settings.length * settings.scale(), ..settings }
+    }
+
+    /// The model that was drawn if nodes and a witness vote in it, else a file share.
+    fn hybrid_model(self) -> Model {
+        if self.model == Model::NodeAndDiskMajority { self.model } else { Model::NodeAndFileShareMajority }
+    }
+
+    fn surviving(self) -> Settings {
+        let nodes = if self.seed.is_multiple_of(3) { 4 } else { 2 };
+        let (model, dynamic_quorum) = (self.hybrid_model(), self.dynamic_quorum);
+        Settings { nodes, model, dynamic_quorum, quarantines: false, pace: 3_000, ..self.losing() }
+    }
+
+    fn splitting(self) -> Settings {
+        let (nodes, model) = (if self.seed.is_multiple_of(3) { 2 } else { 4 }, self.hybrid_model());
+        Settings {
+            nodes,
+            model,
+            groups: 4,
+            resources: 1,
+            wipes: false,
+            forces: false,
+            quarantines: false,
+            pace: 350,
+            ..self
         }
     }
 
@@ -194,7 +245,7 @@ impl Settings {
 
     fn taking_over(self) -> Settings {
         Settings {
-            model: Model::NodeAndDiskMajority,
+            model: self.hybrid_model(),
             nodes: self.nodes.min(4),
             slow_witness: self.slow_witness.max(20),
             kills: true,
@@ -241,17 +292,41 @@ impl Settings {
     }
 
     fn backing_up(self) -> Settings {
-        Settings { kills: true, cuts: true, forces: false, backups: true, pace: 300, ..self }.nodes_only()
+        // A store that goes back is noticed by the others, of which one may be away.
+        let nodes = self.nodes.max(3);
+        Settings { nodes, kills: true, cuts: true, forces: false, backups: true, pace: 300, ..self }.nodes_only()
     }
 
     fn forcing(self) -> Settings {
         Settings { kills: true, cuts: true, forces: true, wipes: false, pace: 400, ..self }
     }
 
+    fn reconfiguring(self) -> Settings {
+        let nodes = match self.seed % 10 {
+            0 => 1,
+            1..=6 => 2,
+            7 | 8 => 3,
+            _ => 4,
+        };
+        let model = if self.model == Model::NodeMajority { Model::NodeAndFileShareMajority } else { self.model };
+        Settings {
+            nodes,
+            model,
+            kills: true,
+            cuts: true,
+            switches: true,
+            wipes: false,
+            forces: false,
+            pace: 300,
+            ..self
+        }
+    }
+
     /// Wires and disks are as `majority_keeps` wants them, but no better in every other seed.
     fn losing(self) -> Settings {
         let (delay_max, disk_max) = if self.seed.is_multiple_of(2) { (1, 1) } else { (20, 50) };
         Settings {
+            nodes: self.nodes.max(3),
             kills: true,
             freezes: false,
             cuts: false,

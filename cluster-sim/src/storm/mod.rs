@@ -4,6 +4,7 @@
 //! is how [`shrink`] finds the actions needed to violate an invariant.
 
 mod act;
+mod administrator;
 pub mod busy;
 mod draw;
 mod kind;
@@ -72,7 +73,7 @@ pub struct Run {
     pub broken_at: u64,
 }
 
-/// Everything must have settled this long after the faults ended.
+/// Everything must have settled this long after the faults ended, for each second of the detection time.
 pub const SETTLE_LIMIT: Millis = Millis(60_000);
 /// Resources of a group at most.
 pub const MOST_RESOURCES: u64 = 3;
@@ -138,7 +139,7 @@ pub fn play(settings: Settings, sabotage: Sabotage, acts: Option<&[Timed]>, trac
     }
     let broken_at = if storm.broken.is_some() { storm.world.now.since(storm.began).0 } else { 0 };
     if storm.broken.is_none() {
-        settled_after = storm.liveness();
+        settled_after = storm.liveness(&settings);
     }
     let outcome = Outcome {
         settings,
@@ -190,31 +191,45 @@ impl Storm {
         if let Some(kind) = settings.model.witness() {
             self.build_quorum(device, kind, settings);
         }
-        if settings.one_by_one {
-            self.start_together();
+        let quarantine = (!settings.quarantines).then_some(("QuarantineThreshold", 0));
+        let heartbeats =
+            [("SameSubnetDelay", settings.heartbeat_delay), ("SameSubnetThreshold", settings.heartbeat_threshold)];
+        let values =
+            heartbeats.into_iter().chain(quarantine).map(|(name, value)| (name.to_owned(), Some(Value::dword(value))));
+        self.ask(Command::SetProperties { object: Object::Cluster, values: values.collect() });
+        if settings.one_by_one || settings.skew {
+            self.start_together(settings, &mut dice);
         }
-        self.pass(2_000);
+        self.pass(2_000 * settings.scale());
         self.world.weather = settings.weather;
         self.world.has_begun = true;
         self.world.one_by_one = settings.one_by_one;
         self.world.wrong_clocks = settings.kind == Kind::Clocks;
         if let Some(device) = self.world.devices.get_mut(&device) {
             device.slow = settings.slow_witness;
+            if matches!(settings.kind, Kind::Surviving | Kind::Splitting) {
+                // An arbitration may last longer than a lease.
+                device.terms.least_wait = *dice.pick(&[300, 600, 1_500]).unwrap_or(&0);
+            }
+            device.terms.interval *= settings.scale();
+            // Below QuorumArbitrationTimeMax, or nobody could ever win.
+            device.terms.least_wait = (device.terms.least_wait * settings.scale()).min(15_000);
         }
+    }
+
+    /// All services end, and start again in the same millisecond.
+    fn start_together(&mut self, settings: &Settings, dice: &mut Dice) {
+        let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
+        ids.iter().for_each(|id| self.world.kill(*id));
+        // The monotonic clock of a running service never jumps.
         if settings.skew {
             for machine in self.world.machines.values_mut() {
                 machine.skew = i64::try_from(dice.between(0, 5_000)).unwrap_or(0);
                 machine.drift = i64::try_from(dice.between(0, 2 * MAX_DRIFT.unsigned_abs())).unwrap_or(0) - MAX_DRIFT;
             }
         }
-    }
-
-    /// All services end, and start again in the same millisecond.
-    fn start_together(&mut self) {
-        let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
-        ids.iter().for_each(|id| self.world.kill(*id));
         ids.iter().for_each(|id| self.world.start(*id));
-        self.pass(5_000);
+        self.pass(5_000 * settings.scale());
     }
 
     fn build_group(&mut self, g: u64, settings: &Settings, dice: &mut Dice) {
@@ -372,6 +387,7 @@ impl Storm {
             | Act::Cut { .. }
             | Act::Mend { .. }
             | Act::CutLink { .. }
+            | Act::Partition(..)
             | Act::MendAll
             | Act::Behave(..)
             | Act::Fail(_)
@@ -405,7 +421,7 @@ impl Storm {
     // ---- the liveness phase ----
 
     /// Faults off: everything must settle.
-    fn liveness(&mut self) -> u64 {
+    fn liveness(&mut self, settings: &Settings) -> u64 {
         self.world.weather = Weather::CALM;
         self.world.mend_wires();
         self.world.storage_cuts.clear();
@@ -434,8 +450,12 @@ impl Storm {
         // What a majority has forgotten is gone for good.
         let has_forgotten = self.world.machines.values().any(|machine| machine.put_back > 0);
         let mut may_force = has_forgotten || self.world.devices.values().any(|device| device.wiped > 0);
+        // An administrator may have configured groups never to settle.
+        let unsettled = if settings.kind == Kind::Administering { heals::unsettled_nodes } else { heals::unsettled };
+        let mut scale = settings.scale();
         while self.broken.is_none() {
-            self.pass(200);
+            scale = scale.max(self.world.newest_state().map_or(0, |state| state.longest_grace_timeout().0 / 1_000));
+            self.pass(200 * scale);
             // A service that was stopped in an orderly way during the storm ends now at the latest; it starts again.
             for id in &ids {
                 self.world.start(*id);
@@ -444,21 +464,24 @@ impl Storm {
                 clear_at = self.world.now + CLEAR_EVERY;
                 self.clear_quarantine();
             }
-            if may_force && self.world.now.since(began) > FORCE_AFTER {
+            if may_force && self.world.now.since(began).0 > FORCE_AFTER.0 * scale {
                 may_force = false;
                 self.force_newest();
             }
-            if heals::unsettled(&self.world).is_empty() {
-                self.pass(1_000);
+            if unsettled(&self.world).is_empty() {
+                self.pass(1_000 * scale);
                 // Votes may still have been on their way; then it has not settled yet.
-                if self.broken.is_none() && heals::unsettled(&self.world).is_empty() {
+                if self.broken.is_none() && unsettled(&self.world).is_empty() {
+                    // An evicted node no longer follows the log.
+                    let members = self.world.newest_state().map(|state| state.nodes.clone()).unwrap_or_default();
+                    self.world.machines.retain(|id, _| members.contains_key(id));
                     self.broken = self.invariants.check_settled(&self.world).err();
                     break;
                 }
             }
-            if self.world.now.since(began) > SETTLE_LIMIT {
-                let unsettled = heals::unsettled(&self.world);
-                let what = format!("not settled {} ms after the faults ended: {unsettled}", SETTLE_LIMIT.0);
+            if self.world.now.since(began).0 > SETTLE_LIMIT.0 * scale {
+                let unsettled = unsettled(&self.world);
+                let what = format!("not settled {} ms after the faults ended: {unsettled}", SETTLE_LIMIT.0 * scale);
                 self.fail("heals", what);
             }
         }

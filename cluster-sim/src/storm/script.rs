@@ -62,6 +62,14 @@ pub fn scenario(shrunk: &Shrunk) -> String {
         Model::DiskOnly => "disk Witness\nquorum disk only Witness\n",
     });
     let _ = writeln!(text, "dynamic quorum {}", if settings.dynamic_quorum { "on" } else { "off" });
+    let _ = writeln!(
+        text,
+        "set SameSubnetDelay {} SameSubnetThreshold {}",
+        settings.heartbeat_delay, settings.heartbeat_threshold
+    );
+    if !settings.quarantines {
+        text.push_str("set QuarantineThreshold 0\n");
+    }
     (1..=settings.groups).for_each(|g| {
         let _ = writeln!(text, "online G{g}");
     });
@@ -83,7 +91,12 @@ pub fn scenario(shrunk: &Shrunk) -> String {
     }
     let _ = writeln!(text, "at {}ms\n# faults off: everything has to settle", settings.length.max(last + 1));
     let started: Vec<String> = (1..=settings.nodes).map(|n| format!("n{n}")).collect();
-    let _ = writeln!(text, "heal\nthaw {0}\nstart {0}\nuntil settled within 60s", started.join(" "));
+    let _ = writeln!(
+        text,
+        "heal\nthaw {0}\nstart {0}\nuntil settled within {1}s",
+        started.join(" "),
+        60 * settings.scale()
+    );
     text
 }
 
@@ -106,6 +119,7 @@ fn line(act: &Act, names: &VecMap<Guid, String>) -> Option<String> {
         Act::CutLink { a, b, network } => {
             format!("cut network \"Cluster Network {}\" {} {}", network + 1, n(a), n(b))
         }
+        Act::Partition(..) => act.to_string(),
         Act::MendAll => "mend all".to_owned(),
         Act::Behave(id, how) => {
             let name = name(id)?;

@@ -7,7 +7,7 @@ use super::kind::Kind;
 use crate::dice::Dice;
 use crate::world::Weather;
 
-/// Length of the safety phase of a storm that was drawn, ms.
+/// Length of the safety phase of a storm that was drawn, ms, at a detection time of one second.
 pub const LENGTH: u64 = 60_000;
 
 /// The settings of a storm.
@@ -65,6 +65,12 @@ pub struct Settings {
     pub backups: bool,
     /// Networks. With more than one, links of one of them are cut at a time.
     pub networks: u32,
+    /// SameSubnetDelay, ms.
+    pub heartbeat_delay: u32,
+    /// SameSubnetThreshold.
+    pub heartbeat_threshold: u32,
+    /// Nodes that drop out again and again are quarantined.
+    pub quarantines: bool,
 }
 
 impl Settings {
@@ -81,6 +87,19 @@ impl Settings {
             65..=79 => Model::NodeAndFileShareMajority,
             _ => Model::NodeMajority,
         };
+        let nodes = *dice.pick(&[1, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 4, 4, 4, 5, 5, 6, 7]).unwrap_or(&2);
+        // The commonest real cluster is two nodes and a witness that votes beside them.
+        let model = match dice.between(0, 3) {
+            0 | 1 if nodes == 2 => Model::NodeAndFileShareMajority,
+            2 if nodes == 2 => Model::NodeAndDiskMajority,
+            _ => model,
+        };
+        // Those of a lab, and the defaults of Windows Server 2016 and 2019.
+        let (heartbeat_delay, heartbeat_threshold) = match dice.between(0, 9) {
+            0 => (1_000, 10),
+            1 => (1_000, 20),
+            _ => (250, 4),
+        };
         let has_witness = model.witness().is_some();
         let storage = has_witness && dice.chance(600);
         let wipes = storage && dice.chance(200);
@@ -88,7 +107,7 @@ impl Settings {
         Settings {
             seed,
             kind: Kind::Any,
-            nodes: dice.between(3, 7),
+            nodes,
             groups: dice.between(1, 4),
             resources: dice.between(1, 3),
             length: LENGTH,
@@ -120,7 +139,16 @@ impl Settings {
             one_by_one: false,
             backups: false,
             networks: 1,
+            heartbeat_delay,
+            heartbeat_threshold,
+            quarantines: dice.chance(300),
         }
+    }
+
+    /// The detection time in whole seconds. The times of a storm are made for one second, and grow with this.
+    #[must_use]
+    pub fn scale(&self) -> u64 {
+        (u64::from(self.heartbeat_delay) * u64::from(self.heartbeat_threshold)).div_ceil(1_000)
     }
 
     /// Every setting with its name, in the order in which they are printed: the one list of them.
@@ -159,6 +187,9 @@ impl Settings {
             ("one_by_one", json!(self.one_by_one)),
             ("backups", json!(self.backups)),
             ("networks", json!(self.networks)),
+            ("heartbeat_delay_ms", json!(self.heartbeat_delay)),
+            ("heartbeat_threshold", json!(self.heartbeat_threshold)),
+            ("quarantines", json!(self.quarantines)),
         ]
     }
 }

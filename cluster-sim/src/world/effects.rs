@@ -80,7 +80,10 @@ impl World {
             }
             Effect::WitnessPersist { epoch, n, writes } => self.witness_persist(id, epoch, n, writes),
             Effect::WitnessSend { epoch, to, message } => self.witness_send(id, epoch, to, message),
-            Effect::WitnessCheck { epoch, stamp } => self.witness_check(id, epoch, stamp),
+            Effect::WitnessCheck { epoch, heartbeat } => self.witness_check(id, epoch, heartbeat),
+            Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
+                self.witness_poll(id, resource, voter, stamp, requests_grace);
+            }
             Effect::WitnessEnd => self.witness_end(id),
             Effect::Rejoin { lineage, via } => self.rejoin(id, lineage, via),
             Effect::Notice(notice) => {
@@ -95,6 +98,7 @@ impl World {
                 }
                 self.facts.push(Fact::Updated { node: id, update, deltas });
             }
+            Effect::Panicked { index, message } => self.facts.push(Fact::Panicked { node: id, index, message }),
             Effect::Applied(state) => {
                 let lineage = self.machines[&id].lineage;
                 self.facts.push(Fact::Applied { node: id, lineage, state });

@@ -42,6 +42,8 @@ pub enum Fact {
     Leads { voter: VoterId, lineage: Lineage, term: u64 },
     /// A node has this state after an entry or a snapshot.
     Applied { node: NodeId, lineage: Lineage, state: Arc<ClusterState> },
+    /// A command of this entry panicked on a node, and was refused.
+    Panicked { node: NodeId, index: u64, message: String },
     /// A node would serve its notification ports with these deltas.
     Updated { node: NodeId, update: Arc<Update>, deltas: Vec<(Object, Delta)> },
 }

@@ -1,5 +1,6 @@
 //! World events and their handling: messages arrive, writes become durable, monitors report.
 
+use clusreg::VecMap;
 use cluster_engine::call::{MonitorKey, Status};
 use cluster_engine::{Engine, Event, Guid, Millis, NodeId, PeerMessage, Time};
 
@@ -81,6 +82,8 @@ pub(super) enum Happening {
         incarnation: u64,
         number: u64,
     },
+    /// A poll reaches the quorum device.
+    Poll(super::witness::Poll),
     /// A machine asks to join anew.
     Rejoin {
         node: NodeId,
@@ -136,7 +139,8 @@ impl World {
                     return;
                 }
                 self.runs_changed += 1;
-                if machine.reports(&report) {
+                // The sabotage's premature report leaves the resource as it is.
+                if report.is_stray && self.sabotage.online_too_soon || machine.reports(&report) {
                     if report.status == Status::Failed(cluster_engine::call::Cause::LeaseLost) {
                         machine.lost_untold.remove(&report.resource);
                     }
@@ -209,6 +213,7 @@ impl World {
                     self.witness_step(node, number);
                 }
             }
+            Happening::Poll(poll) => self.poll_device(poll),
             Happening::Rejoin { node, attempt } => self.rejoin_step(node, attempt),
             Happening::Start { node } => self.start(node),
             Happening::Attend => {}
@@ -253,24 +258,30 @@ impl World {
         self.runs_changed += 1;
         let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else { return };
         if machine.engine.is_none() {
-            return machine.end_resources();
+            machine.end_resources_unless_isolated(now);
+            let next = machine.isolated_until.values().min().copied();
+            return next.into_iter().for_each(|at| self.later(at, Happening::Orphans { node, incarnation }));
         }
         if !machine.frozen {
             return;
         }
-        let lease = machine.engine.as_ref().and_then(Engine::lease).map_or(now, |l| machine.world(l));
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map_or(now, |l| machine.world(l));
         if lease > now {
             // It had woken meanwhile and was frozen again.
             return self.later(lease, Happening::Orphans { node, incarnation });
         }
         // The lease ran out: the monitors terminate what runs, and defend nothing any more. They will report when the
         // service wakes.
-        let lost: Vec<(Guid, u64)> =
-            machine.instances.iter().filter(|(_, i)| i.runs).map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
+        let isolated: VecMap<Guid, Time> = machine.isolation_ends().filter(|(_, end)| *end > now).collect();
+        let ending = machine.instances.iter().filter(|(id, i)| i.runs && !isolated.contains_key(id));
+        let lost: Vec<(Guid, u64)> = ending.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
         let arbitrated: Vec<Guid> =
             machine.defences.iter().filter(|(_, d)| d.is_arbitrated).map(|(resource, _)| *resource).collect();
         machine.defences.clear();
         machine.contests.clear();
+        if let Some(at) = isolated.values().min() {
+            self.later(*at, Happening::Orphans { node, incarnation });
+        }
         for (resource, generation) in lost {
             let Some(machine) = self.machines.get_mut(&node) else { return };
             if let Some(instance) = machine.instances.get_mut(&resource) {

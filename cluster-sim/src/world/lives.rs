@@ -110,13 +110,17 @@ impl World {
         self.step(id, Event::Clock { shown });
     }
 
-    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at the latest.
+    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at the latest. Resources
+    /// with a ResiliencyPeriod go on until that is over.
     pub fn kill(&mut self, id: NodeId) {
         let linger = self.dice.between(0, 50);
         let now = self.now;
         let goes_back = self.sabotage.store_goes_back;
         let Some(machine) = self.machines.get_mut(&id) else { return };
-        let lease = machine.engine.as_ref().and_then(Engine::lease).map(|l| machine.world(l));
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.world(l));
+        if machine.engine.is_some() {
+            machine.isolated_until = machine.isolation_ends().collect();
+        }
         machine.end_service();
         if goes_back && let Some(before) = machine.before_last.take() {
             machine.stored = *before;
@@ -131,7 +135,7 @@ impl World {
     pub fn freeze(&mut self, id: NodeId) {
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.is_awake()) else { return };
         machine.frozen = true;
-        let lease = machine.engine.as_ref().and_then(Engine::lease).map(|l| machine.world(l));
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.world(l));
         let incarnation = machine.incarnation;
         let end = lease.unwrap_or(self.now).max(self.now);
         self.later(end, Happening::Orphans { node: id, incarnation });
@@ -151,6 +155,20 @@ impl World {
         if self.machines.get(&id).is_some_and(Machine::is_awake) {
             self.step(id, Event::Stop);
         }
+    }
+
+    /// Hands the leadership of the log to this node. False if that does not succeed within a second, as for a node without
+    /// a vote.
+    pub fn elect(&mut self, id: NodeId) -> bool {
+        let leads = |machine: &Machine| machine.engine.as_ref().is_some_and(Engine::is_leader);
+        let leader = self.machines.values_mut().find(|machine| leads(machine)).filter(|machine| machine.id != id);
+        if let Some(from) =
+            leader.and_then(|machine| machine.engine.as_mut()?.transfer_leadership(id).then_some(machine.id))
+        {
+            self.step(from, Event::Tick);
+        }
+        self.run_until(self.now + Millis(1_000), |_| {});
+        self.machines.get(&id).is_some_and(leads)
     }
 
     // ---- backups ----

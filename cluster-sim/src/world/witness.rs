@@ -8,7 +8,7 @@
 use std::collections::VecDeque;
 
 use cluster_engine::replica::{Stored, VoterId, Write};
-use cluster_engine::{Event, Guid, Millis, NodeId, PeerMessage, Time};
+use cluster_engine::{DeviceRecord, DeviceRecords, Event, Guid, Millis, NodeId, PeerMessage, Time};
 
 use super::World;
 use super::facts::Fact;
@@ -62,13 +62,26 @@ enum Work {
     Flush { n: u64, writes: Vec<Write> },
     /// Check, then send.
     Send { to: NodeId, message: Box<PeerMessage> },
-    /// Check.
-    Check { stamp: Time },
+    /// Write the host heartbeat, check, read the grace requests.
+    Check { heartbeat: DeviceRecord },
+}
+
+/// An `Effect::WitnessPoll` on its way to the device.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Poll {
+    request: DeviceRecord,
+    resource: Guid,
+    voter: VoterId,
+    requests_grace: bool,
 }
 
 impl Work {
     fn is_flush(&self) -> bool {
         matches!(self, Work::Flush { .. })
+    }
+
+    fn heartbeat(&self) -> Option<DeviceRecord> {
+        if let Work::Check { heartbeat } = self { Some(*heartbeat) } else { None }
     }
 
     /// Is the check before it taken out?
@@ -116,8 +129,48 @@ impl World {
     }
 
     /// `Effect::WitnessCheck`.
-    pub(super) fn witness_check(&mut self, node: NodeId, epoch: u64, stamp: Time) {
-        self.witness_work(node, epoch, Work::Check { stamp });
+    pub(super) fn witness_check(&mut self, node: NodeId, epoch: u64, heartbeat: DeviceRecord) {
+        self.witness_work(node, epoch, Work::Check { heartbeat });
+    }
+
+    /// `Effect::WitnessPoll`.
+    pub(super) fn witness_poll(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        voter: VoterId,
+        stamp: Time,
+        requests_grace: bool,
+    ) {
+        self.device_of(node, resource);
+        let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
+        let request = DeviceRecord { node, incarnation, stamp, lacks_majority: false };
+        let at = self.now + self.access_time(resource);
+        self.later(at, Happening::Poll(Poll { request, resource, voter, requests_grace }));
+    }
+
+    /// The answer takes its time too.
+    pub(super) fn poll_device(&mut self, poll: Poll) {
+        let Poll { request, resource, voter, requests_grace } = poll;
+        let DeviceRecord { node, incarnation, stamp, .. } = request;
+        let Some(machine) = self.machines.get(&node) else { return };
+        // Every other time the process was stopped just before it wrote.
+        if machine.frozen && stamp.0.is_multiple_of(2) {
+            return self.later(self.now + ASLEEP, Happening::Poll(poll));
+        }
+        let (lineage, reaches) = (machine.lineage, self.reaches(node, resource));
+        let records = self.devices.get_mut(&resource).filter(|_| reaches).map(|device| {
+            let has_store = device.stores.contains_key(&(lineage, voter));
+            if requests_grace && has_store {
+                let known = device.grace_requests.entry(node).or_insert(request);
+                *known = std::cmp::max_by_key(*known, request, |record| (record.incarnation, record.stamp));
+            }
+            let host_heartbeat = device.host_heartbeats.values().next_back().copied().filter(|_| has_store);
+            DeviceRecords { host_heartbeat, grace_requests: device.grace_requests.values().copied().collect() }
+        });
+        let event = Box::new(Event::WitnessPolled { resource, voter, stamp, records });
+        let at = self.now + self.access_time(resource);
+        self.later(at, Happening::Heard { node, incarnation, event });
     }
 
     /// `Effect::WitnessEnd`.
@@ -154,7 +207,19 @@ impl World {
             if hosting.batch.is_none() && !is_take && !hosting.work.is_empty() {
                 let works = Vec::from(std::mem::take(&mut hosting.work));
                 let is_written = !works.iter().any(Work::is_flush);
+                let heartbeat = works.iter().rev().find_map(Work::heartbeat).zip(hosting.epoch);
+                let device = hosting.device;
                 hosting.batch = Some(Batch { works, is_written });
+                if let Some((heartbeat, epoch)) = heartbeat {
+                    // It is written first; the ownership is read some time later.
+                    let reaches = self.reaches(node, device);
+                    let Some(device) = self.devices.get_mut(&device).filter(|_| reaches) else {
+                        return self.witness_lost(node, "the quorum device cannot be reached");
+                    };
+                    device.host_heartbeats.insert(epoch.number, heartbeat);
+                    device.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
+                    continue;
+                }
             }
             if hosting.batch.is_none() && !is_take {
                 return;
@@ -250,13 +315,17 @@ impl World {
                         return self.witness_refused(node, round, true, text);
                     }
                 };
+                let previous_heartbeat = device.host_heartbeats.get(&(number - 1)).copied();
                 if former.is_none() {
                     device.add_store(voter, number, stored.clone());
                 }
                 if let Some(hosting) = self.hosting_of(node) {
                     hosting.store = former.unwrap_or(number);
                 }
-                self.hear(node, Event::WitnessTaken { round, epoch: number, stored: Box::new(stored) });
+                self.hear(
+                    node,
+                    Event::WitnessTaken { round, epoch: number, stored: Box::new(stored), previous_heartbeat },
+                );
             }
             (Work::Flush { .. } | Work::Send { .. } | Work::Check { .. }, _) => {
                 unreachable!("these are done together")
@@ -309,6 +378,7 @@ impl World {
             return self.witness_lost(node, "another node owns the quorum device");
         }
         let epoch = epoch.map_or(0, |e| e.number);
+        let requests: Vec<DeviceRecord> = device.grace_requests.values().copied().collect();
         for work in works {
             match work {
                 Work::Raise { .. } | Work::Copy { .. } => unreachable!("these are done one by one"),
@@ -317,7 +387,12 @@ impl World {
                     self.hear(node, Event::Peer { from: node, message: *message });
                 }
                 Work::Send { to, message } => self.send(node, to, *message),
-                Work::Check { stamp } => self.hear(node, Event::WitnessChecked { epoch, stamp }),
+                Work::Check { heartbeat } => {
+                    self.hear(
+                        node,
+                        Event::WitnessChecked { epoch, stamp: heartbeat.stamp, grace_requests: requests.clone() },
+                    );
+                }
             }
         }
     }

@@ -6,52 +6,50 @@
 line 11: the log is not the expected one
   +0.000    &gt; kill n1
 - +0.000    something else
-+ +0.178    GUM       -  n2: This node leads, term 3.
 + +0.948    RGP    1135  Cluster node &apos;n1&apos; was removed from the active failover cluster membership.
 +                         no heartbeat for 1000 ms (SameSubnetDelay 250 ms x SameSubnetThreshold 4)
 +                         its groups move when it is certain that it has stopped them itself (fence delay)
 + +0.948    NODE   1127  Cluster network interface &apos;n1 - Ethernet&apos; of node &apos;n1&apos; on network &apos;Cluster Network 1&apos; failed.
 + +0.951    QUORUM    -  node &apos;n1&apos; has no vote now; votes in force: 2, needed: 2.
-+ +0.954    QUORUM    -  node &apos;n3&apos; has no vote now; votes in force: 1, needed: 1.
-+ +1.147    RGP       -  Node &apos;n1&apos; is fenced; its groups may move.
-+ +1.147    RCM       -  move of group &apos;Cluster Group&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
++ +1.149    RGP       -  Node &apos;n1&apos; is fenced; its groups may move.
++ +1.149    RCM       -  move of group &apos;Cluster Group&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
 +                         n2: chosen, hosts 0 group(s)
 +                         n3: possible, hosts 0 group(s)
-+ +1.147    RCM       -  move of group &apos;Available Storage&apos; from n1(1) to n3(3) of type MoveType::NodeDown succeeded, failoverCount=0.
++ +1.149    RCM       -  move of group &apos;Available Storage&apos; from n1(1) to n3(3) of type MoveType::NodeDown succeeded, failoverCount=0.
 +                         n3: chosen, hosts 0 group(s)
 +                         n2: possible, hosts 1 group(s)
-+ +1.147    RCM       -  TransitionToState(App) Online--&gt;Offline.
-+ +1.147    RCM       -  move of group &apos;&lt;Web&gt; &amp; Co&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
++ +1.149    RCM       -  TransitionToState(App) Online--&gt;Offline.
++ +1.149    RCM       -  move of group &apos;&lt;Web&gt; &amp; Co&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
 +                         n2: chosen, hosts 1 group(s)
 +                         n3: possible, hosts 1 group(s)
-+ +1.147    RCM       -  TransitionToState(App) Offline--&gt;OnlineCallIssued.
-+ +1.153    RCM       -  TransitionToState(App) OnlineCallIssued--&gt;Online.
-+ +1.153    &gt; move &quot;&lt;Web&gt; &amp; Co&quot; to n1 from n2
-+ +1.154    &lt; refused with 5050: Node &apos;n1&apos; is not up.
++ +1.149    RCM       -  TransitionToState(App) Offline--&gt;OnlineCallIssued.
++ +1.152    QUORUM    -  node &apos;n3&apos; has no vote now; votes in force: 1, needed: 1.
++ +1.155    RCM       -  TransitionToState(App) OnlineCallIssued--&gt;Online.
++ +1.155    &gt; move &quot;&lt;Web&gt; &amp; Co&quot; to n1 from n2
++ +1.156    &lt; refused with 5050: Node &apos;n1&apos; is not up.
 </failure>
       <system-out>+0.000    &gt; kill n1
-+0.178    GUM       -  n2: This node leads, term 3.
 +0.948    RGP    1135  Cluster node &apos;n1&apos; was removed from the active failover cluster membership.
                         no heartbeat for 1000 ms (SameSubnetDelay 250 ms x SameSubnetThreshold 4)
                         its groups move when it is certain that it has stopped them itself (fence delay)
 +0.948    NODE   1127  Cluster network interface &apos;n1 - Ethernet&apos; of node &apos;n1&apos; on network &apos;Cluster Network 1&apos; failed.
 +0.951    QUORUM    -  node &apos;n1&apos; has no vote now; votes in force: 2, needed: 2.
-+0.954    QUORUM    -  node &apos;n3&apos; has no vote now; votes in force: 1, needed: 1.
-+1.147    RGP       -  Node &apos;n1&apos; is fenced; its groups may move.
-+1.147    RCM       -  move of group &apos;Cluster Group&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
++1.149    RGP       -  Node &apos;n1&apos; is fenced; its groups may move.
++1.149    RCM       -  move of group &apos;Cluster Group&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
                         n2: chosen, hosts 0 group(s)
                         n3: possible, hosts 0 group(s)
-+1.147    RCM       -  move of group &apos;Available Storage&apos; from n1(1) to n3(3) of type MoveType::NodeDown succeeded, failoverCount=0.
++1.149    RCM       -  move of group &apos;Available Storage&apos; from n1(1) to n3(3) of type MoveType::NodeDown succeeded, failoverCount=0.
                         n3: chosen, hosts 0 group(s)
                         n2: possible, hosts 1 group(s)
-+1.147    RCM       -  TransitionToState(App) Online--&gt;Offline.
-+1.147    RCM       -  move of group &apos;&lt;Web&gt; &amp; Co&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
++1.149    RCM       -  TransitionToState(App) Online--&gt;Offline.
++1.149    RCM       -  move of group &apos;&lt;Web&gt; &amp; Co&apos; from n1(1) to n2(2) of type MoveType::NodeDown succeeded, failoverCount=0.
                         n2: chosen, hosts 1 group(s)
                         n3: possible, hosts 1 group(s)
-+1.147    RCM       -  TransitionToState(App) Offline--&gt;OnlineCallIssued.
-+1.153    RCM       -  TransitionToState(App) OnlineCallIssued--&gt;Online.
-+1.153    &gt; move &quot;&lt;Web&gt; &amp; Co&quot; to n1 from n2
-+1.154    &lt; refused with 5050: Node &apos;n1&apos; is not up.</system-out>
++1.149    RCM       -  TransitionToState(App) Offline--&gt;OnlineCallIssued.
++1.152    QUORUM    -  node &apos;n3&apos; has no vote now; votes in force: 1, needed: 1.
++1.155    RCM       -  TransitionToState(App) OnlineCallIssued--&gt;Online.
++1.155    &gt; move &quot;&lt;Web&gt; &amp; Co&quot; to n1 from n2
++1.156    &lt; refused with 5050: Node &apos;n1&apos; is not up.</system-out>
     </testcase>
     <testcase name="good" classname="scenarios" file="good.scenario">
     </testcase>

@@ -80,11 +80,11 @@ fn the_state_of_everything() {
         ],
         expect![[r#"
             $ cluster status
-            Cluster TEST: quorum (NodeMajority), leader n1. Answered by n1.
+            Cluster TEST: quorum (NodeMajority). Answered by n1.
 
             Node ID State Groups
             ---- -- ----- ------
-            n1   1  Up    Cluster Group, Available Storage, Web leader
+            n1   1  Up    Cluster Group, Available Storage, Web
             n2   2  Up
             n3   3  Up
 
@@ -306,7 +306,7 @@ fn quorum_is_shown_explained_and_set() {
             Fails then the cluster                 Votes then Needed May fail after that
             ----- ----------------                 ---------- ------ -------------------
             n1    goes on when it wins the witness 3          2      n2, n3, Disk 1
-            n2    goes on when it wins the witness 1          1      Disk 1
+            n2    goes on when it wins the witness 3          2
             n3    stops (event 1177)
 
             The cluster has stopped by then, so further failures change nothing.
@@ -404,21 +404,19 @@ fn quorum_is_shown_explained_and_set() {
                   "Fails": [
                     "n2"
                   ],
-                  "MayFailNext": [
-                    "Disk 1"
-                  ],
-                  "Needed": 1,
+                  "MayFailNext": [],
+                  "Needed": 2,
                   "Outcome": "NeedsWitness",
-                  "Votes": 1
+                  "Votes": 3
                 }
               ]
             }
             $ cluster status
-            Cluster TEST: quorum (NodeAndDiskMajority), leader n1. Answered by n1.
+            Cluster TEST: quorum (NodeAndDiskMajority). Answered by n1.
 
             Node ID State Groups
             ---- -- ----- ------
-            n1   1  Up    Cluster Group, Available Storage, Web, Storage leader, witness
+            n1   1  Up    Cluster Group, Available Storage, Web, Storage witness
             n2   2  Up
             n3   3  Up                                                   no vote
 

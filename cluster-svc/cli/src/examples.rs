@@ -56,6 +56,8 @@ const LINES: &[&str] = &[
     "rename CLUSTER2",
     "control 0x07000059",
     "names",
+    "repair ./lab",
+    "repair ./lab --node n2 --until 1250 --write",
     "log --tail --follow",
     "events --follow --why",
     "demo --nodes 5",

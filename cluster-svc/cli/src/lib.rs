@@ -32,6 +32,7 @@ mod quorum;
 mod quorum_explore;
 mod registry;
 mod reload;
+mod repair;
 mod resources;
 mod restype_new;
 mod sample_web;
@@ -164,6 +165,9 @@ fn run(cluster: Cluster) -> ExitCode {
             let text = legacy::help(noun.as_deref().unwrap_or_default());
             report(std::io::stdout().write_all(text.as_bytes()).map_err(|_| Trouble::NobodyReads), common.json)
         }
+        Command::Repair(options) => {
+            exit(repair::run(&options, common.json, &mut std::io::stdout().lock()), common.json)
+        }
         Command::Demo(demo) => lab::demo(&demo),
         Command::Up(up) => lab::up(&up),
         Command::Scenario(verb) => exit(scenario::run(&verb, common.json, &mut std::io::stdout().lock()), common.json),
@@ -242,6 +246,7 @@ async fn carry_out(session: &Session, command: Command) -> Result<(), Trouble> {
         Command::Exe(verb) => cluster_exe::run(session, &verb).await,
         Command::Demo(_)
         | Command::Up(_)
+        | Command::Repair(_)
         | Command::Scenario(_)
         | Command::Sim(_)
         | Command::Completions { .. }

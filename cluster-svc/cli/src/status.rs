@@ -75,13 +75,14 @@ fn screen(cluster: &ClusterView, nodes: &[NodeView], groups: &[GroupView], resou
 }
 
 fn head(cluster: &ClusterView) -> String {
-    let leader = cluster.leader.as_ref().map_or_else(|| "no leader known".to_owned(), |l| format!("leader {l}"));
     let quorum = if cluster.quorate {
         format!("quorum ({})", cluster.quorum_type)
+    } else if cluster.in_grace {
+        format!("NO QUORUM YET; {} keeps its groups running and starts none", cluster.answered_by)
     } else {
         format!("NO QUORUM; what follows is what {} knew last", cluster.answered_by)
     };
-    format!("Cluster {}: {quorum}, {leader}. Answered by {}.\n", cluster.name, cluster.answered_by)
+    format!("Cluster {}: {quorum}. Answered by {}.\n", cluster.name, cluster.answered_by)
 }
 
 /// What is to be done when nodes run newer programs than the cluster makes use of.
@@ -103,9 +104,6 @@ fn upgrade(cluster: &ClusterView, nodes: &[NodeView]) -> String {
 fn nodes_table(nodes: &[NodeView]) -> String {
     let row = |n: &NodeView| {
         let mut notes = Vec::new();
-        if n.leader {
-            notes.push("leader".to_owned());
-        }
         if n.quorum_owner {
             notes.push("witness".to_owned());
         }

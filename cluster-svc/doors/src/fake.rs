@@ -64,6 +64,7 @@ impl Fake {
             now: NOON,
             cluster_time: NOON,
             quorate: true,
+            in_grace: false,
             leader: Some(NodeId(1)),
             last_heard: BTreeMap::from([(NodeId(2), NOON - Millis(40)), (NodeId(3), NOON - Millis(90))]),
             fence: Millis(3000),

@@ -46,6 +46,13 @@ struct Holder {
     is_ending: bool,
 }
 
+/// Whether a lab holds this folder now.
+#[must_use]
+pub fn is_running(folder: &Path) -> bool {
+    File::open(folder.join(LOCK_FILE))
+        .is_ok_and(|lock| flock(&lock, FlockOperation::NonBlockingLockShared) == Err(Errno::WOULDBLOCK))
+}
+
 impl Folder {
     /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in it.
     ///
@@ -128,7 +135,9 @@ impl Folder {
 
     /// How many nodes the lab had here; 0 for a new one. Of n1, n2 and so on some may be lost.
     pub(super) fn nodes(&self, prefix: &str) -> u32 {
-        (1..=MOST_NODES).rev().find(|number| has_node(&self.path.join(format!("{prefix}{number}")))).unwrap_or(0)
+        // After `cluster repair` all nodes but one have only the store that was put aside.
+        let had_node = |dir: PathBuf| has_node(&dir) || dir.join("store.aside-1").exists();
+        (1..=MOST_NODES).rev().find(|number| had_node(self.path.join(format!("{prefix}{number}")))).unwrap_or(0)
     }
 
     /// Nothing of the lab runs any more: removes the folder if nobody has named it, and gives it free.

@@ -53,6 +53,7 @@ use tokio::sync::watch;
 
 use self::bench::Bench;
 use self::folder::Folder;
+pub use self::folder::is_running;
 pub use self::options::{DEFAULT_PORT, LabError, LabOptions, MOST_NODES, Rebuild};
 use cluster_doors::api::Guard;
 use cluster_doors::cmrp;

@@ -5,6 +5,7 @@
 //! tells the service that the lab is gone) and waits for it to exit.
 
 use std::net::IpAddr;
+use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::process::Stdio;
@@ -25,6 +26,7 @@ use super::bench::{Bench, BenchState};
 use super::folder::has_node;
 use super::options::{LabError, Rebuild};
 use super::rounds::Health;
+use super::say;
 use super::storage::StartSwitches;
 use cluster_doors::service::{DATA_EXIT, ReadyLine};
 use cluster_node::earlier;
@@ -53,7 +55,7 @@ pub(super) struct Member {
     pub(super) is_told_of_links: bool,
     /// Where the others listen, as the node was told.
     pub(super) told_addresses: VecMap<u32, String>,
-    /// Why it did not start, last.
+    /// Why it did not start, or ended by itself.
     pub(super) trouble: Option<Trouble>,
     /// How its service is started the next time; once.
     pub(super) switches: StartSwitches,
@@ -215,8 +217,8 @@ pub(super) async fn start_all(bench: &Arc<Bench>) -> Result<(), LabError> {
 fn nobody(failed: &[(String, Trouble)]) -> LabError {
     let mut reasons: Vec<String> = failed.iter().map(|(name, trouble)| format!("{name}: {}", trouble.text)).collect();
     if failed.iter().all(|(_, trouble)| trouble.is_data) {
-        reasons
-            .push("no intact node is left to rebuild from; restore a copy of the folder, or name another one".into());
+        let advice = "no intact node is left to rebuild from; see what `cluster repair FOLDER` can save, or restore a copy of the folder";
+        reasons.push(advice.into());
     }
     LabError::Nobody(reasons.join("; "))
 }
@@ -379,22 +381,28 @@ async fn watch(bench: Arc<Bench>, name: String, mut child: Child, process_id: u3
     };
     let is_done = ended.as_ref().is_ok_and(std::process::ExitStatus::success);
     let is_data = ended.as_ref().is_ok_and(|status| status.code() == Some(i32::from(DATA_EXIT)));
-    let (is_on_purpose, run_dir) = {
+    // A service that exits by itself has said why. One that is killed has not, and its file may hold anything.
+    let reason = ended.as_ref().is_ok_and(|status| !status.success() && status.signal() != Some(Signal::KILL.as_raw()));
+    let reason = reason.then(|| last_words(&bench, &name));
+    let (is_on_purpose, was_ready, run_dir) = {
         let mut state = bench.state();
         let is_ending = state.is_ending;
         let Some(member) = state.members.get_mut(&name) else { return };
+        let was_ready = member.process != Process::Starting(process_id);
         if member.process_id() == Some(process_id) {
             member.process = Process::Stopped;
             member.health = Health::default();
         }
         let is_on_purpose = member.is_down_on_purpose || is_ending;
         member.is_down_on_purpose |= is_done || is_data;
-        (is_on_purpose, member.run_dir())
+        if let Some(text) = reason.clone().filter(|_| !is_on_purpose) {
+            member.trouble = Some(Trouble { text, is_data });
+        }
+        (is_on_purpose, was_ready, member.run_dir())
     };
     // Nobody waits for it when the service had been ready.
     let _ = told.send(is_data);
     bench.bump();
-    let words = ended.map_or_else(|error| error.to_string(), |status| status.to_string());
     if is_on_purpose {
         return;
     }
@@ -402,16 +410,20 @@ async fn watch(bench: Arc<Bench>, name: String, mut child: Child, process_id: u3
         let text = format!("the Cluster service of {name} was stopped; `cluster node start {name}` starts it again");
         return bench.tell(text, Some(&name));
     }
-    if is_data {
+    // Whoever started it reports that.
+    if is_data && !was_ready {
         return;
     }
-    let Some(pause) = bench.options.recover_after else {
-        let text = format!("the Cluster service of {name} ended ({words})");
-        bench.tell_processes(Level::Warning, text, &name, Processes::Ended);
-        return;
-    };
-    let text = format!("the Cluster service of {name} ended ({words}); it is started again in {} s", pause.as_secs());
+    let status = ended.map_or_else(|error| error.to_string(), |status| status.to_string());
+    let pause = bench.options.recover_after.filter(|_| !is_data);
+    let mut text = format!("the Cluster service of {name} ended ({status})");
+    text.extend(reason.as_ref().map(|reason| format!(": {reason}")));
+    text.extend(pause.map(|pause| format!("; it is started again in {} s", pause.as_secs())));
+    if reason.is_some() && was_ready {
+        say!("{text}");
+    }
     bench.tell_processes(Level::Warning, text, &name, Processes::Ended);
+    let Some(pause) = pause else { return };
     tokio::time::sleep(pause).await;
     {
         let mut state = bench.state();
@@ -448,7 +460,30 @@ fn start_again<'a>(
 fn last_words(bench: &Bench, name: &str) -> String {
     let path = bench.directory.join(name).join("log").join("service.err");
     let text = std::fs::read(&path).unwrap_or_default();
-    let from = text.len().saturating_sub(LAST_WORDS_BYTES);
-    let text = String::from_utf8_lossy(&text[from..]).trim().trim_start_matches("cluster-svc: ").to_owned();
-    if text.is_empty() { format!("it exited without output; see {}", path.display()) } else { text }
+    exit_reason(&String::from_utf8_lossy(&text))
+        .unwrap_or_else(|| format!("it exited without output; see {}", path.display()))
+}
+
+/// From a service's error output: its last panic without the backtrace, or else the end.
+fn exit_reason(output: &str) -> Option<String> {
+    let reason = match output.rfind("panicked at ") {
+        Some(start) => output[start..].lines().take(2).collect::<Vec<_>>().join(" "),
+        None => output.trim().trim_start_matches("cluster-svc: ").to_owned(),
+    };
+    let start =
+        (reason.len().saturating_sub(LAST_WORDS_BYTES)..reason.len()).find(|at| reason.is_char_boundary(*at))?;
+    Some(reason[start..].to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::exit_reason;
+
+    #[test]
+    fn a_panic_is_reported_without_its_backtrace() {
+        let output = "thread 'main' panicked at src/a.rs:1:2:\nit holds\nstack backtrace:\n   0: main\n";
+        assert_eq!(exit_reason(output).as_deref(), Some("panicked at src/a.rs:1:2: it holds"));
+        assert_eq!(exit_reason("cluster-svc: the disk is full\n").as_deref(), Some("the disk is full"));
+        assert_eq!(exit_reason(" \n"), None);
+    }
 }

@@ -62,6 +62,8 @@ pub(super) async fn create(bench: &Bench) -> Result<String, String> {
         told.push(hello(bench).await?);
     }
     core_set(bench).await?;
+    // A real cluster locks a node out for two hours when it has dropped out three times, which every demonstration does.
+    call(bench, Method::PATCH, "/cluster", Some(json!({ "Properties": { "QuarantineThreshold": 0 } }))).await?;
     match witness(bench).await {
         Ok(text) => told.push(text),
         // The cluster is there without it, and can be told again.

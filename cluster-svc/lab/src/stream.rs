@@ -201,6 +201,7 @@ impl Listener {
         }
         cluster["Stale"] = json!(true);
         cluster["Quorate"] = json!(false);
+        cluster["InGrace"] = json!(false);
         self.last_snapshot = Some(snapshot.to_string());
         true
     }

@@ -78,7 +78,7 @@ pub fn make_own(folders: &[PathBuf]) -> Result<Made, String> {
             Err(trouble) => troubles.push(trouble),
         }
     }
-    let newest = (0..copies.len()).max_by_key(|at| copies[*at].age());
+    let newest = (0..copies.len()).max_by_key(|at| recency(&copies[*at].identity, &copies[*at].stored));
     let Some(newest) = newest.map(|at| copies.swap_remove(at)) else {
         return Err(match troubles.is_empty() {
             true => "there is no node in the folder; name that of a cluster".to_owned(),
@@ -111,19 +111,13 @@ impl Copied {
         Ok(Copied { folder: folder.to_owned(), folders, identity, stored })
     }
 
-    /// The greater one is the newer: by line of descent, then as the logs of voters are compared.
-    fn age(&self) -> (Lineage, u64, u64) {
-        let last = self.stored.entries.last().map_or(self.stored.snapshot.term, |entry| entry.term);
-        (self.identity.lineage, last, self.stored.last_index())
-    }
-
     fn found(self, others: &[&PathBuf]) -> Result<Made, Box<dyn std::error::Error>> {
         let Copied { folders, mut identity, stored, .. } = self;
         let cluster = fresh_guid();
         let draw = uuid::Uuid::new_v4().as_u64_pair().0;
         let lineage = Lineage { number: identity.lineage.number.saturating_add(1), draw };
         let (node, voter) = (identity.node, identity.voter);
-        let own = OwnCluster { id: cluster, lineage, node, voter, moved: moved(&folders, &identity) };
+        let own = OwnCluster { id: Some(cluster), lineage, node, voter, moved: moved(&folders, &identity) };
         exchange::prepare(&folders, voter, &own.stored(&stored)?)?;
         for other in others {
             forget(other)?;
@@ -144,6 +138,12 @@ impl Copied {
     }
 }
 
+/// The greater one is the newer: by lineage, then as the logs of voters are compared.
+pub(super) fn recency(identity: &Identity, stored: &Stored) -> (Lineage, u64, u64) {
+    let term = stored.entries.last().map_or(stored.snapshot.term, |entry| entry.term);
+    (identity.lineage, term, stored.last_index())
+}
+
 /// The folder of the original cluster and that of the copy, when the nodes lie in one.
 fn moved(folders: &Folders, identity: &Identity) -> Option<(String, String)> {
     let text = |folder: &Path| folder.parent()?.to_str().map(str::to_owned);
@@ -152,7 +152,7 @@ fn moved(folders: &Folders, identity: &Identity) -> Option<(String, String)> {
 }
 
 /// The node in this folder was a member of the original. It joins the new cluster as if it had never been one.
-fn forget(folder: &Path) -> io::Result<()> {
+pub(super) fn forget(folder: &Path) -> io::Result<()> {
     match fs::remove_file(folder.join(FILE_NAME)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}

@@ -94,11 +94,7 @@ impl Journal {
         let note = lock(folder)?;
         let file = File::options().read(true).write(true).open(&path).map_err(failed("opening", &path))?;
         let read = read(folder, &file)?;
-        let noted = read_note(folder, &note)?;
-        if noted.number > read.head.number || (noted.number == read.head.number && noted.end > read.end) {
-            let damaged = format!("{} bytes of its journal were durable, but only {} are intact", noted.end, read.end);
-            return Err(StoreError::Damaged { folder: folder.to_owned(), what: damaged });
-        }
+        check_complete(folder, &note, &read)?;
         let (voter, stored) = (read.head.voter, read.stored.clone());
         Ok(Some((Journal::of(folder, file, note, read), voter, stored)))
     }
@@ -185,6 +181,31 @@ impl Note {
         let sum = crc32fast::hash(&bytes[..16]);
         bytes[16..].copy_from_slice(&sum.to_le_bytes());
         bytes
+    }
+}
+
+/// Fails if something that was durable is not in what was read.
+fn check_complete(folder: &Path, note: &File, read: &Read) -> Result<(), StoreError> {
+    let noted = read_note(folder, note)?;
+    if noted.number > read.head.number || (noted.number == read.head.number && noted.end > read.end) {
+        let what = format!("{} bytes of its journal were durable, but only {} are intact", noted.end, read.end);
+        return Err(StoreError::Damaged { folder: folder.to_owned(), what });
+    }
+    Ok(())
+}
+
+/// The intact beginning of a closed journal and, if more was durable, what is wrong. `None` where there is no journal.
+pub(super) fn salvage(folder: &Path) -> Result<Option<(Stored, Option<String>)>, StoreError> {
+    let path = folder.join(JOURNAL);
+    if !path.exists() {
+        return Ok(None);
+    }
+    let note = lock(folder)?;
+    let read = read(folder, &File::open(&path).map_err(failed("opening", &path))?)?;
+    match check_complete(folder, &note, &read) {
+        Ok(()) => Ok(Some((read.stored, None))),
+        Err(StoreError::Damaged { what, .. }) => Ok(Some((read.stored, Some(what)))),
+        Err(other) => Err(other),
     }
 }
 

@@ -11,6 +11,7 @@
 //! | `witness` | the store of the quorum witness on the shared device, while this node hosts it |
 //! | `store`, `journal` | makes writes durable, in order, on a thread of its own |
 //! | `exchange`, `force` | replaces a node's store on join or forced quorum |
+//! | `repair` | reads a damaged journal, and rebuilds a cluster from it |
 //! | `peers`, `caller`, `addresses` | frames to the other nodes, and where those listen |
 //! | `listener` | incoming connections |
 //! | `secret` | how services prove that they belong to one cluster |
@@ -65,6 +66,7 @@ pub mod pulse;
 mod readable;
 pub mod recorder;
 pub mod registry;
+pub mod repair;
 mod resource_news;
 pub mod secret;
 pub mod secrets;

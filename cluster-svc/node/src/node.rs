@@ -20,7 +20,7 @@ use std::time::Duration;
 use clusreg::{VecMap, VecSet};
 use cluster_engine::Engine;
 use cluster_engine::call::{EntryPoint, Status};
-use cluster_engine::{Effect, Event};
+use cluster_engine::{DeviceRecord, Effect, Event};
 use cluster_engine::{Guid, Lineage, Millis, NodeId, Notice};
 use tokio::sync::{mpsc, watch};
 
@@ -39,7 +39,7 @@ use super::secrets::Secrets;
 use super::store::Store;
 use super::tls::Tls;
 use super::wire::Gossip;
-use super::witness::{DeviceSpec, Take, Witness, WitnessNews};
+use super::witness::{DeviceSpec, Poll, Take, Witness, WitnessNews};
 use clients::{Clients, Ticket};
 pub use input::{Input, TypeName};
 
@@ -93,6 +93,7 @@ struct Visible {
     applied: u64,
     leader: Option<NodeId>,
     is_quorate: bool,
+    is_in_grace: bool,
 }
 
 /// What a node's task is made of.
@@ -413,13 +414,29 @@ impl Node {
             }
             Effect::WitnessPersist { epoch, n, writes } => self.parts.witness.persist(epoch, n, writes),
             Effect::WitnessSend { epoch, to, message } => self.parts.witness.send(epoch, to, message),
-            Effect::WitnessCheck { epoch, stamp } => self.parts.witness.check(epoch, stamp),
+            Effect::WitnessCheck { epoch, heartbeat } => self.parts.witness.check(epoch, heartbeat),
+            Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
+                let (engine, node) = (&self.parts.engine, self.parts.facts.node);
+                let request =
+                    DeviceRecord { node, incarnation: engine.config().incarnation, stamp, lacks_majority: false };
+                let place = DeviceSpec::read(&engine.state().hive, resource);
+                self.parts.witness.poll(Poll {
+                    resource,
+                    place,
+                    voter,
+                    stamp,
+                    request: requests_grace.then_some(request),
+                });
+            }
             Effect::WitnessEnd => self.parts.witness.end(),
             Effect::Rejoin { lineage, via } => self.start_over(lineage, via),
             Effect::Notice(notice) => self.tell(notice),
             Effect::Updated(update) => self.tell_update(&update),
             // Only simulated engines trace their states.
             Effect::Applied(_) => {}
+            Effect::Panicked { index, message } => {
+                self.parts.log.error("DM", format!("a bug: applying entry {index} panicked: {message}"));
+            }
             Effect::Unwell(why) => self.unwell = Some(why),
             Effect::Stopped => self.phase = Phase::MonitorsEnding,
         }
@@ -438,6 +455,7 @@ impl Node {
             applied: engine.state().applied,
             leader: engine.leader(),
             is_quorate: engine.is_quorate(self.parts.clock.now()),
+            is_in_grace: engine.is_in_grace(self.parts.clock.now()),
         };
         if self.parts.monitors.changes() != self.monitor_changes {
             self.monitor_changes = self.parts.monitors.changes();

@@ -10,7 +10,8 @@
 //!   more for that epoch.
 //!
 //! A device can hang for ever, and its thread with it. So each acquisition or release starts a new *session*, and late
-//! reports from an older one are dropped ([`Witness::is_current`]).
+//! reports from an older one are dropped ([`Witness::is_current`]). Polls of the device, which any node makes
+//! when its lease gets old, have a thread of their own.
 
 mod device;
 mod place;
@@ -19,11 +20,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 
 use clusres::device::StoragePath;
 use cluster_engine::replica::{Stored, VoterId, Write};
-use cluster_engine::{Event, NodeId, PeerMessage, Time};
+use cluster_engine::{DeviceRecord, Event, Guid, NodeId, PeerMessage, Time};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::log::LogWriter;
@@ -63,6 +64,17 @@ pub(super) struct Take {
     pub(super) may_create: bool,
 }
 
+/// An [`Effect::WitnessPoll`](cluster_engine::Effect::WitnessPoll).
+#[derive(Clone, Debug)]
+pub(super) struct Poll {
+    pub(super) resource: Guid,
+    pub(super) place: DeviceSpec,
+    pub(super) voter: VoterId,
+    pub(super) stamp: Time,
+    /// The grace request to write first.
+    pub(super) request: Option<DeviceRecord>,
+}
+
 /// Something for the thread to do.
 enum Job {
     Take { session: u64, take: Take },
@@ -74,7 +86,7 @@ enum Job {
 enum Work {
     Persist { epoch: u64, n: u64, writes: Vec<Write> },
     Send { epoch: u64, to: NodeId, message: PeerMessage },
-    Check { epoch: u64, stamp: Time },
+    Check { epoch: u64, heartbeat: DeviceRecord },
 }
 
 impl Work {
@@ -87,7 +99,8 @@ impl Work {
 
 /// What the thread says.
 pub(super) struct WitnessNews {
-    session: u64,
+    /// `None` for the answer to a poll.
+    session: Option<u64>,
     /// What it is.
     pub(super) what: Said,
 }
@@ -111,6 +124,7 @@ pub(super) struct Witness {
     setting: WitnessSetting,
     session: u64,
     jobs: Option<Sender<Job>>,
+    polls: Option<SyncSender<Poll>>,
     news: UnboundedSender<WitnessNews>,
     waiting: Arc<AtomicUsize>,
     /// Something was asked for since the last End.
@@ -121,7 +135,10 @@ impl Witness {
     /// Nothing is open; the thread is started with the first take. The second value brings its news.
     pub(super) fn new(setting: WitnessSetting) -> (Witness, UnboundedReceiver<WitnessNews>) {
         let (news, heard) = unbounded_channel();
-        (Witness { setting, session: 0, jobs: None, news, waiting: Arc::default(), is_asked: false }, heard)
+        (
+            Witness { setting, session: 0, jobs: None, polls: None, news, waiting: Arc::default(), is_asked: false },
+            heard,
+        )
     }
 
     /// Takes the store. Whatever was open is closed.
@@ -148,9 +165,30 @@ impl Witness {
         }
     }
 
-    /// Says whether the ownership still is this node's.
-    pub(super) fn check(&mut self, epoch: u64, stamp: Time) {
-        self.work(Work::Check { epoch, stamp });
+    /// Writes the host heartbeat, and says whether the ownership still is this node's.
+    pub(super) fn check(&mut self, epoch: u64, heartbeat: DeviceRecord) {
+        self.work(Work::Check { epoch, heartbeat });
+    }
+
+    /// Polls are made one at a time and in order, so an older request never replaces a newer one. While the device hangs, one
+    /// waits and the others are dropped; the engine asks again.
+    pub(super) fn poll(&mut self, poll: Poll) {
+        if self.polls.is_none() {
+            let (polls, queue) = sync_channel::<Poll>(1);
+            let (setting, news) = (self.setting.clone(), self.news.clone());
+            let serve = move || {
+                for Poll { resource, place, voter, stamp, request } in queue {
+                    let device = device_of(&setting.shared_dir, &setting.storage, &place);
+                    let records = device.and_then(|device| device.poll(voter, request)).ok();
+                    let what = Said::Event(Event::WitnessPolled { resource, voter, stamp, records });
+                    let _ = news.send(WitnessNews { session: None, what });
+                }
+            };
+            self.polls = std::thread::Builder::new().name("witness-poll".into()).spawn(serve).ok().map(|_| polls);
+        }
+        if let Some(polls) = &self.polls {
+            let _ = polls.try_send(poll);
+        }
     }
 
     /// Closes whatever is open or about to be. Nothing more is said.
@@ -164,7 +202,7 @@ impl Witness {
 
     /// Does this belong to the present take? Else it is to be dropped.
     pub(super) fn is_current(&self, news: &WitnessNews) -> bool {
-        news.session == self.session
+        news.session.is_none_or(|session| session == self.session)
     }
 
     fn start(&mut self) -> std::io::Result<()> {
@@ -193,7 +231,7 @@ impl Witness {
 
     fn say(&self, event: Event) {
         // Heard by the node's task, which this belongs to.
-        let _ = self.news.send(WitnessNews { session: self.session, what: Said::Event(event) });
+        let _ = self.news.send(WitnessNews { session: Some(self.session), what: Said::Event(event) });
     }
 
     fn push(&mut self, job: Job) {
@@ -249,7 +287,7 @@ impl Host {
 
     fn say(&self, session: u64, what: Said) {
         // The node's task may have ended.
-        let _ = self.news.send(WitnessNews { session, what });
+        let _ = self.news.send(WitnessNews { session: Some(session), what });
     }
 
     fn take(&mut self, session: u64, take: &Take) {
@@ -260,8 +298,9 @@ impl Host {
         let event = match taken {
             Ok(Ok((open, stored))) => {
                 let epoch = open.claim.epoch;
+                let previous_heartbeat = open.device.heartbeat(epoch - 1);
                 self.open = Some(open);
-                Event::WitnessTaken { round, epoch, stored: Box::new(stored) }
+                Event::WitnessTaken { round, epoch, stored: Box::new(stored), previous_heartbeat }
             }
             Ok(Err(trouble)) => {
                 let missing = matches!(trouble, Trouble::Missing { .. });
@@ -285,16 +324,18 @@ impl Host {
             return;
         }
         let done = catch_unwind(AssertUnwindSafe(|| open.make_durable(&works)));
-        let lost = match done {
-            Ok(Ok(())) => None,
-            Ok(Err(trouble)) => Some(trouble.to_string()),
-            Err(_) => Some("writing the witness's store was aborted; this is a bug in Wolfden".to_owned()),
+        let done = match done {
+            Ok(result) => result.map_err(|trouble| trouble.to_string()),
+            Err(_) => Err("writing the witness's store was aborted; this is a bug in Wolfden".to_owned()),
         };
-        if let Some(text) = lost {
-            self.open = None;
-            self.setting.log.warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));
-            return self.say(session, Said::Event(Event::WitnessLost { epoch, text }));
-        }
+        let requests = match done {
+            Ok(requests) => requests,
+            Err(text) => {
+                self.open = None;
+                self.setting.log.warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));
+                return self.say(session, Said::Event(Event::WitnessLost { epoch, text }));
+            }
+        };
         let mut is_commit = false;
         for work in works {
             let what = match work {
@@ -303,10 +344,14 @@ impl Host {
                     Said::Event(Event::WitnessPersisted { epoch, n })
                 }
                 Work::Send { to, message, .. } => Said::Send { to, message },
-                Work::Check { stamp, .. } => Said::Event(Event::WitnessChecked { epoch, stamp }),
+                Work::Check { heartbeat, .. } => Said::Event(Event::WitnessChecked {
+                    epoch,
+                    stamp: heartbeat.stamp,
+                    grace_requests: requests.clone(),
+                }),
             };
             // As `say`, which cannot be called while the store is borrowed.
-            let _ = self.news.send(WitnessNews { session, what });
+            let _ = self.news.send(WitnessNews { session: Some(session), what });
         }
         if is_commit {
             open.device.tidy(&open.claim, open.voter, open.source);
@@ -335,7 +380,8 @@ fn device_of(shared_dir: &Path, storage: &StoragePath, place: &DeviceSpec) -> Re
 }
 
 impl Open {
-    fn make_durable(&mut self, works: &[Work]) -> Result<(), Trouble> {
+    /// Returns the grace requests on the device, if a check is among the work.
+    fn make_durable(&mut self, works: &[Work]) -> Result<Vec<DeviceRecord>, Trouble> {
         let failed = |failure: StoreFailure| Trouble::Store(device::words(&failure));
         let mut is_written = false;
         for work in works {
@@ -347,7 +393,14 @@ impl Open {
         if is_written {
             self.file.flush().map_err(|error| failed(error.into()))?;
         }
-        self.device.check(&self.claim)
+        let heartbeat = works
+            .iter()
+            .rev()
+            .find_map(|work| if let Work::Check { heartbeat, .. } = work { Some(*heartbeat) } else { None });
+        // Before the check, so that the next host sees the heartbeat of every check that succeeded.
+        heartbeat.map(|heartbeat| self.device.write_heartbeat(&self.claim, heartbeat)).transpose()?;
+        self.device.check(&self.claim)?;
+        if heartbeat.is_some() { self.device.grace_requests() } else { Ok(Vec::new()) }
     }
 
     /// True once: with the first batch that knows more to be committed than was known at the take.

@@ -115,6 +115,20 @@ fn a_monitor_does_not_outlive_its_service() {
 }
 
 #[test]
+fn a_monitor_that_may_run_in_isolation_outlives_its_service_until_its_lease_ends() {
+    let lease = std::time::Duration::from_secs(5);
+    let mut service = Service::start_with_lease(&[], 5_000);
+    service.allow_isolation();
+    let before_the_last_grant = std::time::Instant::now();
+    open_good(&mut service, 1);
+    assert_eq!(service.ask(1, EntryPoint::Online), Status::Online);
+    assert!((0..40).any(|_| service.pings_in_a_while() > 0), "it does not ask for a lease");
+    service.hang_up();
+    assert_eq!(service.wait_for_exit().code(), Some(3));
+    assert!(before_the_last_grant.elapsed() >= lease, "it ended after {:?}", before_the_last_grant.elapsed());
+}
+
+#[test]
 fn garbage_on_the_connection_ends_the_monitor_with_a_word() {
     for garbage in [&[0xff; 8][..], &[2, 0, 0, 0, 0xff, 0xff][..]] {
         let mut service = Service::start(&[]);

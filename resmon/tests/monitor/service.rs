@@ -6,7 +6,7 @@ use std::io::Write;
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -32,6 +32,7 @@ pub(crate) struct Service {
     /// What a library said about its last failure.
     pub(crate) words: String,
     lease_ms: Arc<AtomicU64>,
+    outlives_service: Arc<AtomicBool>,
     pings: Arc<AtomicU64>,
     pub(crate) hive: Arc<Mutex<Hive>>,
     pub(crate) dir: tempfile::TempDir,
@@ -87,12 +88,14 @@ impl Service {
         }
         send(&socket, &ToMonitor::Welcome { node: "n1".into(), node_id: 1, shared_dir, run_dir });
         let (outbox, inbox) = channel();
+        let outlives_service = Arc::<AtomicBool>::default();
         let (lease_ms, hive) = (Arc::new(AtomicU64::new(lease_ms)), Arc::default());
         let pings = Arc::default();
         let reader = Reader {
             socket: socket.try_clone().expect("a socket"),
             outbox,
             lease_ms: Arc::clone(&lease_ms),
+            outlives_service: Arc::clone(&outlives_service),
             pings: Arc::clone(&pings),
             hive: Arc::clone(&hive),
         };
@@ -104,6 +107,7 @@ impl Service {
             heard: Vec::new(),
             words: String::new(),
             lease_ms,
+            outlives_service,
             pings,
             hive,
             dir,
@@ -114,6 +118,11 @@ impl Service {
     /// From now on the lease is granted for so long; 0 takes it back, `None` answers no more.
     pub(crate) fn set_lease(&self, lease_ms: Option<u64>) {
         self.lease_ms.store(lease_ms.unwrap_or(u64::MAX), Ordering::SeqCst);
+    }
+
+    /// The leases from now on are those of a group with a ResiliencyPeriod.
+    pub(crate) fn allow_isolation(&self) {
+        self.outlives_service.store(true, Ordering::SeqCst);
     }
 
     /// How often the monitor asks for its lease within the time of five renewals.
@@ -332,6 +341,7 @@ struct Reader {
     socket: TcpStream,
     outbox: Sender<FromMonitor>,
     lease_ms: Arc<AtomicU64>,
+    outlives_service: Arc<AtomicBool>,
     pings: Arc<AtomicU64>,
     hive: Arc<Mutex<Hive>>,
 }
@@ -344,7 +354,14 @@ impl Reader {
                     self.pings.fetch_add(1, Ordering::SeqCst);
                     match self.lease_ms.load(Ordering::SeqCst) {
                         u64::MAX => {}
-                        remaining_ms => send(&self.socket, &ToMonitor::Lease { stamp, remaining_ms }),
+                        remaining_ms => send(
+                            &self.socket,
+                            &ToMonitor::Lease {
+                                stamp,
+                                remaining_ms,
+                                outlives_service: self.outlives_service.load(Ordering::SeqCst),
+                            },
+                        ),
                     }
                 }
                 FromMonitor::Registry { request, call } => {

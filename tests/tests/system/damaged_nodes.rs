@@ -148,3 +148,70 @@ fn when_most_nodes_are_lost_the_last_one_can_be_the_beginning() {
     );
     assert_eq!(wolfden_tests::processes::of(&ground.path().display().to_string()), []);
 }
+
+#[test]
+fn repair_gets_a_lab_back_whose_journals_are_all_corrupt() {
+    let ground = Ground::new();
+    let lab = up(&ground, &[]);
+    lab.until_nodes(&ALL, "Up");
+    for name in ["Kept", "KeptByOne", "Lost"] {
+        groups::group(&lab, name);
+    }
+    for name in ALL {
+        lab.node(name).until("/groups/Lost", |group| group["Name"] == "Lost");
+    }
+    let (id, folder) = (lab.get("/cluster")["Id"].clone(), ground.lab_dir().display().to_string());
+    let repair = |options: &[&str]| {
+        let output = lab::command(&ground, &[&["repair", folder.as_str()], options].concat());
+        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    let (is_done, text) = repair(&["--write"]);
+    assert!(!is_done && text.contains("a lab is running"), "{text}");
+    lab.end();
+    // One bit in the entry that creates this group. The journal of n2 is intact for longest.
+    for (node, group) in [("n1", "KeptByOne"), ("n2", "Lost"), ("n3", "KeptByOne")] {
+        let path = ground.lab_dir().join(node).join("store/journal");
+        let mut bytes = std::fs::read(&path).expect("a journal");
+        let position = bytes.windows(group.len()).position(|window| window == group.as_bytes()).expect("its entry");
+        bytes[position] ^= 1;
+        std::fs::write(&path, bytes).expect("damaged");
+    }
+    let output = lab::command(&ground, &["up", "--port", "0", "--dir", &folder]);
+    assert!(
+        !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("cluster repair"),
+        "{output:?}"
+    );
+
+    let (is_done, text) = repair(&[]);
+    assert!(is_done && text.contains("CreateGroup") && text.contains("rebuilds the cluster from n2"), "{text}");
+    assert_eq!(repair(&[]).1, text, "looking changes nothing");
+    let (is_done, text) = repair(&["--node", "n7"]);
+    assert!(!is_done && text.contains("n2 is usable"), "{text}");
+    let (is_done, text) = repair(&["--write"]);
+    assert!(is_done, "{text}");
+
+    let lab = up(&ground, &[]);
+    lab.until_nodes(&ALL, "Up");
+    lab.until("/quorum", |quorum| quorum["Votes"] == 3);
+    assert!(id.is_string() && lab.get("/cluster")["Id"] == id, "it is the same cluster");
+    let exists = |name: &str| lab.ask("GET", &format!("/groups/{name}"), Value::Null).status == 200;
+    assert_eq!(["Kept", "KeptByOne", "Lost"].map(exists), [true, true, false]);
+    lab.end();
+}
+
+#[test]
+fn the_lab_says_why_a_service_has_ended() {
+    let ground = Ground::new();
+    let lab = up(&ground, &[]);
+    lab.until_nodes(&ALL, "Up");
+    // With HangRecoveryAction, a service that was unresponsive for this many seconds exits with an error.
+    follow(&ground, &["registry", "set", "", "ClusSvcHangTimeout", "6", "--type", "REG_DWORD"].map(String::from));
+    lab.node("n2").until("/cluster", |cluster| cluster["Properties"]["ClusSvcHangTimeout"] == 6);
+    lab.press("n2", "pause");
+    std::thread::sleep(std::time::Duration::from_secs(7));
+    lab.press("n2", "continue");
+    lab.until("/events?limit=1000", |_| !lab.events_with("the Cluster service of n2 ended").is_empty());
+    let events = format!("{:?}", lab.events_with("the Cluster service of n2 ended"));
+    assert!(events.contains("unresponsive"), "{events}");
+    lab.end();
+}

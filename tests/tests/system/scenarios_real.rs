@@ -196,3 +196,15 @@ fn what_is_broken_off_leaves_nothing_and_what_is_to_be_kept_is_kept() {
     assert!(log.contains("Starting the Cluster service"), "{log}");
     assert_eq!(processes::of(&stage), [], "processes are left behind");
 }
+
+#[test]
+fn two_nodes_behave_with_real_processes_as_in_the_simulator() {
+    for name in [
+        "witness-host-stops",
+        "witness-host-dies",
+        "witness-disk-closes-a-partition-in-time",
+        "node-loss-1135-before-1177",
+    ] {
+        check_verdicts(&format!("../{name}"));
+    }
+}

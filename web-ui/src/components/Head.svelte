@@ -25,6 +25,7 @@
       isConnected: den.connection.kind === 'live',
       isSilent: den.isSilent,
       isQuorumLost: den.quorumLost,
+      isInGrace: den.cluster?.InGrace === true,
       answeredBy: den.cluster?.AnsweredBy ?? null,
       nodes: den.nodes,
       groups: den.groups,

@@ -50,7 +50,6 @@
   <h3>Facts</h3>
   <Facts
     facts={[
-      ['Leader', node.Leader === undefined ? undefined : node.Leader ? 'yes' : 'no'],
       ['Quorum resource', node.QuorumOwner ? 'owned here' : undefined],
       ['Groups', groups],
       ['Id', node.Id],

@@ -55,9 +55,7 @@
       ? 'storage cut'
       : witness?.HostNode === name && witness.Healthy
         ? `holds the ${witness.Kind === 'FileShare' ? 'share' : 'disk'}`
-        : node.Leader && look === 'up'
-          ? 'leads'
-          : '',
+        : '',
   );
 </script>
 

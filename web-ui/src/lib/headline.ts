@@ -16,6 +16,8 @@ export interface Scene {
   isConnected: boolean;
   isSilent: boolean;
   isQuorumLost: boolean;
+  /** The node that answers has no quorum, and keeps its groups running for now. */
+  isInGrace?: boolean;
   answeredBy: string | null;
   nodes: readonly ClusterNode[];
   groups: readonly Group[];
@@ -45,6 +47,13 @@ export function headline(scene: Scene): Headline {
       icon: 'pause',
       title: 'No node answers',
       text: `This is what was known last; the page tries again by itself.${scene.lab === null ? '' : ' *The lab answers:* it can start the nodes.'}`,
+    };
+  if (scene.isInGrace)
+    return {
+      sign: 'alarm',
+      icon: 'dots',
+      title: quorum?.Witness ? 'Arbitrating for the witness' : 'Waiting for a majority',
+      text: `${scene.answeredBy ?? 'The node that answers'} has no quorum yet. *Its groups keep running;* nothing is started or moved until it has.`,
     };
   if (scene.isQuorumLost) {
     const present = quorum?.Present ?? 0;

@@ -132,7 +132,8 @@ export function lanes(newest: Snapshot, history: readonly Entry[], from: number,
   const facts = new Facts(newest);
   const isLast = (one: Entry) =>
     one.Change?.What === 'Quorum' && one.Change.To === 'Lost' && one.Node === newest.Cluster.AnsweredBy;
-  const lostAt = newest.Cluster.Quorate === false ? (changes.find(isLast)?.at ?? from) : Infinity;
+  const lostAt =
+    newest.Cluster.Quorate === false && newest.Cluster.InGrace !== true ? (changes.find(isLast)?.at ?? from) : Infinity;
   for (const one of changes) facts.turn(one, true);
 
   const nodes = new Map(newest.Nodes.map((node) => [node.Name, [] as Span<NodeLook>[]]));

@@ -19,7 +19,7 @@ impl Import<'_> {
             match self.own(&path) {
                 Some(why) => self.leave(what, why),
                 None => {
-                    self.state.registry(&Batch::at("").delete_tree(path), self.effects)?;
+                    self.state.write_imported(&Batch::at("").delete_tree(path), self.effects)?;
                     self.imported.add(Fate::Changed, what, "deleted".to_owned());
                 }
             }
@@ -45,7 +45,7 @@ impl Import<'_> {
             }
         }
         self.delete_values(&mut edits);
-        self.state.registry(&edits, self.effects).map(drop)
+        self.state.write_imported(&edits, self.effects).map(drop)
     }
 
     /// A key whose subkeys have rules of their own.

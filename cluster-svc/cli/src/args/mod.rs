@@ -70,6 +70,25 @@ pub struct Common {
     pub is_old: bool,
 }
 
+/// `cluster repair`
+#[derive(Args, Debug, Clone, PartialEq)]
+pub struct Repair {
+    /// The folder of a lab, or of one node
+    pub dir: PathBuf,
+    /// The node whose journal is used [default: the most recent one]
+    #[arg(long)]
+    pub node: Option<String>,
+    /// Leave out the entries after this one
+    #[arg(long, value_name = "ENTRY")]
+    pub until: Option<u64>,
+    /// How many of the last entries to show
+    #[arg(long, value_name = "COUNT", default_value_t = 20)]
+    pub entries: usize,
+    /// Rebuild the cluster from that journal. Without this nothing is changed
+    #[arg(long)]
+    pub write: bool,
+}
+
 /// `--wait done`, in seconds: more than a century.
 pub const AS_LONG_AS_IT_TAKES: u32 = u32::MAX;
 
@@ -155,6 +174,8 @@ pub enum Command {
     Demo(Demo),
     /// Starts the nodes of a cluster on this machine, until Ctrl-C
     Up(Up),
+    /// Shows the journals of stopped nodes, and gets a cluster back when none of its nodes can start
+    Repair(Repair),
     /// A link that opens the dashboard in your browser, once
     Dashboard,
     /// The token of the cluster, for programs such as curl; and read-only tokens for others

@@ -410,7 +410,9 @@ fn send(socket: &TcpStream, message: &ToMonitor) {
 fn listen(socket: &TcpStream, outbox: &Sender<FromMonitor>, hive: &Mutex<Hive>) {
     while let Ok(Some(message)) = FRAMES.read::<FromMonitor>(socket) {
         match message {
-            FromMonitor::LeasePing { stamp } => send(socket, &ToMonitor::Lease { stamp, remaining_ms: LEASE_MS }),
+            FromMonitor::LeasePing { stamp } => {
+                send(socket, &ToMonitor::Lease { stamp, remaining_ms: LEASE_MS, outlives_service: false })
+            }
             FromMonitor::Registry { request, call } => {
                 let answer = answer(&mut hive.lock().unwrap_or_else(PoisonError::into_inner), call);
                 send(socket, &ToMonitor::RegistryAnswer { request, answer });

@@ -101,7 +101,7 @@ fn a_table_that_a_person_can_read() {
             the witness          1      1       1        100 %
             1 node, the witness  8      8       8        100 %
             2 nodes, the witness 36     36      36       100 %
-            3 nodes, the witness 96     96      60       63 %  node 1, then node 2, then disk witness, then node 3
+            3 nodes, the witness 96     96      0        0 %   node 1, then node 2, then node 3, then disk witness
 
             Failures at the same moment
             Lost                 Cases Survived Share Stops, for example, with
@@ -235,7 +235,7 @@ fn the_same_as_json() {
           "Explanation": [
             "3 votes are in force: node 1, node 2 and the file share witness.",
             "Quorum takes 2 of 3, more than half; present: 3. Quorum is kept.",
-            "If node 1, node 2 or the file share witness fails next, the cluster goes on; then 1 vote is in force and 1 needed.",
+            "If node 1, node 2 or the file share witness fails next, the cluster goes on; then 3 votes are in force and 2 needed.",
             "At the same moment 1 vote may be lost, not more."
           ],
           "Needed": 2,
@@ -260,14 +260,26 @@ fn the_same_as_json() {
             {
               "Fatal": [
                 [
+                  "node 1",
+                  "file share witness"
+                ],
+                [
+                  "node 2",
+                  "file share witness"
+                ],
+                [
                   "file share witness",
                   "node 1"
+                ],
+                [
+                  "file share witness",
+                  "node 2"
                 ]
               ],
               "NodesLost": 1,
               "Orders": 4,
               "Reached": 4,
-              "Survived": 3,
+              "Survived": 0,
               "WitnessLost": true
             }
           ],

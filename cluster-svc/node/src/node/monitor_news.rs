@@ -32,7 +32,8 @@ impl Node {
             FromMonitor::LeasePing { stamp } => {
                 let now = self.parts.clock.now();
                 let remaining_ms = self.parts.engine.lease_of(monitor.key).map_or(0, |until| until.since(now).0);
-                self.parts.monitors.send(monitor, life, ToMonitor::Lease { stamp, remaining_ms });
+                let outlives_service = self.parts.engine.isolation_period(monitor.key).0 > 0;
+                self.parts.monitors.send(monitor, life, ToMonitor::Lease { stamp, remaining_ms, outlives_service });
             }
             FromMonitor::Status { resource, generation, status } => {
                 self.arbitration_reported(resource, &status);

@@ -76,7 +76,11 @@ fn nodes_are_told_to_each_type_once_and_to_every_resource() {
         ],
     );
     let mut cluster = Fixture::default();
-    cluster.must(Command::NodeDown { node: NodeId(3), incarnation: 7 });
+    cluster.must(Command::NodeDown {
+        node: NodeId(3),
+        incarnation: 7,
+        removal: cluster_engine::state::Removal::default(),
+    });
     let down_at = cluster.state.nodes[&NodeId(3)].down_at;
     cluster.must(Command::NodeFenced { node: NodeId(3), incarnation: 7, down_at });
     assert_eq!(

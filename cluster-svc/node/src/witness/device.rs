@@ -3,12 +3,17 @@
 //! | name in the folder | what it is |
 //! |---|---|
 //! | `owner-<epoch>.json` | the ownership: the greatest epoch counts |
+//! | `heartbeat-<epoch>.json` | the last host heartbeat of that epoch |
+//! | `grace-<node>-<incarnation>.json` | the last grace request of that service |
 //! | `voter-<id>/e<epoch>` | the store that this voter had in this epoch, complete |
 //! | `voter-<id>/e<epoch>.tmp` | a copy that is being made, or never got finished |
 //!
 //! An epoch is claimed by publishing a file name that must not exist yet, like a version of a reservation. A process
 //! that is suspended midway and resumes much later finds its number taken or obsolete, so it can never roll ownership
 //! back. With a single replaced file it could, and a stale store would pass for the newest.
+//!
+//! Heartbeats and grace requests have one writer each and are replaced atomically. Every read opens the file anew: a cached one
+//! could let a node be fenced that is still running.
 
 use std::fs::{self, File};
 use std::io;
@@ -16,9 +21,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clusreg::store::StoreError;
-use clusres::device::{StoragePath, publish_new};
-use cluster_engine::NodeId;
+use clusres::device::{StoragePath, publish_new, replace_atomically, replace_durably};
 use cluster_engine::replica::{Stored, VoterId};
+use cluster_engine::{DeviceRecord, DeviceRecords, NodeId};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::journal;
@@ -34,8 +40,8 @@ const STEP_ASIDE_MICROS: u64 = 4_000;
 const OWNERS_KEPT: u64 = 8;
 /// How many complete stores of a voter stay at least when it is taken again before anything was committed.
 const STORES_KEPT: usize = 3;
-/// The largest file of an owner that is believed, in bytes.
-const OWNER_BYTES: u64 = 4096;
+/// The largest file of an owner, a heartbeat or a request that is read, in bytes.
+const RECORD_BYTES: u64 = 4096;
 
 /// Why the device, or the store on it, cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -80,6 +86,9 @@ pub(super) enum Trouble {
         /// The folder.
         folder: PathBuf,
     },
+    /// A grace request cannot be read, so nobody knows whether its node still runs something.
+    #[error("{path} is damaged: {error}; stop the node whose id is the first number in the name, and delete the file")]
+    GraceRequest { path: PathBuf, error: io::Error },
     /// The store on it.
     #[error("{0}; to give the witness a new store choose another quorum and then this one again (cluster quorum set)")]
     Store(String),
@@ -132,11 +141,14 @@ impl Device {
             let newest = self.newest_owner()?.unwrap_or(0).max(self.newest_store()?);
             let claim = Claim { epoch: newest + 1, host, key: key.simple().to_string() };
             let path = self.owner_path(claim.epoch);
-            let text = serde_json::to_vec_pretty(&claim).expect("numbers and text are JSON");
+            let text = to_json(&claim);
             if publish_new(&path, &text).map_err(at(&path))? && self.newest_owner()? == Some(claim.epoch) {
                 for old in 1..=OWNERS_KEPT {
                     // What is left behind is harmless, and the next claim tries again.
-                    let _ = claim.epoch.checked_sub(OWNERS_KEPT + old).map(|old| fs::remove_file(self.owner_path(old)));
+                    if let Some(old) = claim.epoch.checked_sub(OWNERS_KEPT + old) {
+                        let _ = fs::remove_file(self.owner_path(old));
+                        let _ = fs::remove_file(self.heartbeat_path(old));
+                    }
                 }
                 return Ok(claim);
             }
@@ -153,7 +165,7 @@ impl Device {
         let emptied = || Trouble::Emptied { epoch: claim.epoch, folder: self.folder.clone() };
         let newest = self.newest_owner()?.ok_or_else(emptied)?;
         let path = self.owner_path(newest);
-        let owner = match read_owner(&path) {
+        let owner = match read_json::<Claim>(&path) {
             Ok(owner) => owner,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(emptied()),
             Err(error) => return Err(Trouble::Io { path, error }),
@@ -162,6 +174,69 @@ impl Device {
             return Ok(());
         }
         Err(Trouble::Fenced { epoch: claim.epoch, newer: newest, host: owner.host })
+    }
+
+    /// Writes the host heartbeat of a claim. It is not flushed: a network file system does that on close, and a local
+    /// one loses power together with all nodes.
+    ///
+    /// # Errors
+    /// [`Trouble`].
+    pub(super) fn write_heartbeat(&self, claim: &Claim, heartbeat: DeviceRecord) -> Result<(), Trouble> {
+        self.reach()?;
+        let path = self.heartbeat_path(claim.epoch);
+        // If the folder is gone, the check says so in better words.
+        replace_atomically(&path, &to_json(&heartbeat)).or_else(|error| self.check(claim).and(Err(at(&path)(error))))
+    }
+
+    /// `None` if there is none or it cannot be read, which only makes the engine wait longer.
+    pub(super) fn heartbeat(&self, epoch: u64) -> Option<DeviceRecord> {
+        read_json(&self.heartbeat_path(epoch)).ok()
+    }
+
+    /// # Errors
+    /// [`Trouble`], also if a single request cannot be read.
+    pub(super) fn grace_requests(&self) -> Result<Vec<DeviceRecord>, Trouble> {
+        let mut requests = Vec::new();
+        for name in names_in(&self.folder)?.iter().filter(|name| name.starts_with("grace-")) {
+            let path = self.folder.join(name);
+            match read_json(&path) {
+                Ok(request) => requests.push(request),
+                // Its node has restarted and removed it.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                    return Err(Trouble::GraceRequest { path, error });
+                }
+                Err(error) => return Err(Trouble::Io { path, error }),
+            }
+        }
+        Ok(requests)
+    }
+
+    /// Without owning the device: writes `request` durably, and reads all records. Nothing is written to a folder that has no
+    /// store of `voter`, since that is not the one which the other nodes use.
+    ///
+    /// # Errors
+    /// [`Trouble`].
+    pub(super) fn poll(&self, voter: VoterId, request: Option<DeviceRecord>) -> Result<DeviceRecords, Trouble> {
+        self.reach()?;
+        let has_store = !self.stores(voter)?.complete.is_empty();
+        let names = names_in(&self.folder)?;
+        if let Some(request) = request.filter(|_| has_store) {
+            let prefix = format!("grace-{}-", request.node);
+            let own = format!("{prefix}{}.json", request.incarnation);
+            let path = self.folder.join(&own);
+            replace_durably(&path, &to_json(&request)).map_err(at(&path))?;
+            // Nothing of an earlier incarnation runs any more. What cannot be removed does no harm.
+            for earlier in names.iter().filter(|name| name.starts_with(&prefix) && **name != own) {
+                let _ = fs::remove_file(self.folder.join(earlier));
+            }
+        }
+        let epoch = |name: &String| name.strip_prefix("heartbeat-")?.strip_suffix(".json")?.parse::<u64>().ok();
+        let newest = names.iter().filter_map(epoch).max().filter(|_| has_store);
+        Ok(DeviceRecords {
+            host_heartbeat: newest.and_then(|epoch| self.heartbeat(epoch)),
+            grace_requests: self.grace_requests()?,
+        })
     }
 
     /// Step 2: copies the newest complete store of `voter` to one that is not complete yet, and opens it to be certain that
@@ -260,6 +335,10 @@ impl Device {
         self.folder.join(format!("owner-{epoch}.json"))
     }
 
+    fn heartbeat_path(&self, epoch: u64) -> PathBuf {
+        self.folder.join(format!("heartbeat-{epoch}.json"))
+    }
+
     fn voter_folder(&self, voter: VoterId) -> PathBuf {
         self.folder.join(format!("voter-{}", voter.0))
     }
@@ -326,11 +405,15 @@ fn names_in(folder: &Path) -> Result<Vec<String>, Trouble> {
     Ok(names)
 }
 
-fn read_owner(path: &Path) -> io::Result<Claim> {
+fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
     use io::Read;
     let mut text = Vec::new();
-    File::open(path)?.take(OWNER_BYTES).read_to_end(&mut text)?;
+    File::open(path)?.take(RECORD_BYTES).read_to_end(&mut text)?;
     serde_json::from_slice(&text).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+}
+
+fn to_json(value: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec_pretty(value).expect("numbers and text are JSON")
 }
 
 fn remove(folder: &Path) -> Result<(), Trouble> {

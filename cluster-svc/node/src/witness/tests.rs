@@ -2,7 +2,7 @@
 
 use clusreg::Hive;
 use cluster_engine::replica::{EntryBody, HardState, LogEntry, Reach, SnapshotImage, Voters};
-use cluster_engine::{Guid, Lineage, Speaker};
+use cluster_engine::{DeviceRecords, Guid, Lineage, Speaker};
 
 use super::*;
 
@@ -32,6 +32,19 @@ impl Node {
         self.witness.take(Take { round: self.rounds, place, voter: VOTER, may_create });
     }
 
+    fn poll(&mut self, voter: VoterId, request: Option<DeviceRecord>) -> Option<DeviceRecords> {
+        let place = DeviceSpec::read(&Hive::new(), Guid(1));
+        self.witness.poll(Poll { resource: Guid(1), place, voter, stamp: Time(1), request });
+        let Said::Event(Event::WitnessPolled { records, .. }) = self.next() else { panic!("not the answer to a poll") };
+        records
+    }
+
+    fn checked(&mut self, epoch: u64, heartbeat: DeviceRecord) -> Vec<DeviceRecord> {
+        self.witness.check(epoch, heartbeat);
+        let Said::Event(Event::WitnessChecked { grace_requests, .. }) = self.next() else { panic!("the check failed") };
+        grace_requests
+    }
+
     /// The next news of the present session.
     fn next(&mut self) -> Said {
         loop {
@@ -45,7 +58,7 @@ impl Node {
     fn taken(&mut self, may_create: bool) -> (u64, Stored) {
         self.ask(may_create);
         match self.next() {
-            Said::Event(Event::WitnessTaken { round, epoch, stored }) if round == self.rounds => (epoch, *stored),
+            Said::Event(Event::WitnessTaken { round, epoch, stored, .. }) if round == self.rounds => (epoch, *stored),
             other => panic!("{other:?}"),
         }
     }
@@ -105,11 +118,11 @@ fn a_store_goes_from_life_to_life() {
     let (epoch, stored) = node.taken(true);
     assert_eq!(stored, Stored::empty());
     node.witness.persist(epoch, 1, batch(1));
-    node.witness.check(epoch, Time(5));
+    node.witness.check(epoch, record(1, 5));
     node.witness.send(epoch, NodeId(2), message());
     node.witness.persist(epoch, 2, batch(2));
     assert_eq!(node.next(), Said::Event(Event::WitnessPersisted { epoch, n: 1 }));
-    assert_eq!(node.next(), Said::Event(Event::WitnessChecked { epoch, stamp: Time(5) }));
+    assert_eq!(node.next(), Said::Event(Event::WitnessChecked { epoch, stamp: Time(5), grace_requests: Vec::new() }));
     assert_eq!(node.next(), Said::Send { to: NodeId(2), message: message() });
     assert_eq!(node.next(), Said::Event(Event::WitnessPersisted { epoch, n: 2 }));
     node.witness.end();
@@ -137,7 +150,7 @@ fn check_fenced(ask: impl Fn(&mut Witness, u64)) {
     // R6: nothing more for this epoch, whatever is asked.
     first.witness.persist(epoch, 3, batch(3));
     first.witness.send(epoch, NodeId(3), message());
-    first.witness.check(epoch, Time(7));
+    first.witness.check(epoch, record(1, 7));
     second.witness.persist(later, 1, batch(2));
     assert_eq!(second.next(), Said::Event(Event::WitnessPersisted { epoch: later, n: 1 }));
     assert_eq!(first.said_before_a_take(), []);
@@ -155,7 +168,7 @@ fn a_fenced_owner_sends_no_message() {
 
 #[test]
 fn a_fenced_owner_answers_no_read() {
-    check_fenced(|witness, epoch| witness.check(epoch, Time(6)));
+    check_fenced(|witness, epoch| witness.check(epoch, record(1, 6)));
 }
 
 #[test]
@@ -209,7 +222,7 @@ fn a_cut_way_and_an_emptied_device_end_it() {
     let (epoch, stored) = node.taken(false);
     assert_eq!(stored.last_index(), 1, "the write that was not acknowledged may be there");
     std::fs::remove_dir_all(shared.path().join("quorum")).expect("emptied");
-    node.witness.check(epoch, Time(1));
+    node.witness.check(epoch, record(1, 1));
     assert!(node.lost(epoch).contains("emptied or replaced"));
     assert!(node.refused(false).0, "missing");
     std::fs::write(shared.path().join("quorum").join(Guid(1).to_string()).join("MSCS").join("voter-9"), "")
@@ -228,7 +241,7 @@ fn a_device_that_hangs_is_given_up() {
         node.witness.persist(7, n, Vec::new());
     }
     node.witness.send(7, NodeId(2), message());
-    node.witness.check(7, Time(1));
+    node.witness.check(7, record(1, 1));
     assert!(node.lost(7).contains("too slow"));
     for _ in 0..3 {
         node.witness.end();
@@ -236,4 +249,61 @@ fn a_device_that_hangs_is_given_up() {
         assert!(!missing && text.contains("not answered"), "{text}");
     }
     assert!(node.witness.waiting.load(Ordering::Acquire) <= QUEUE_JOBS + 1);
+}
+
+fn record(node: u32, stamp: u64) -> DeviceRecord {
+    DeviceRecord { node: NodeId(node), incarnation: 7, stamp: Time(stamp), lacks_majority: false }
+}
+
+#[test]
+fn the_host_and_a_node_in_grace_see_each_others_newest_records() {
+    let shared = tempfile::tempdir().expect("a folder");
+    let [mut host, mut other] = [1, 2].map(|node| Node::new(node, shared.path()));
+    let (epoch, _) = host.taken(true);
+    for stamp in [10, 20] {
+        host.checked(epoch, record(1, stamp));
+        let request = record(2, stamp + 1);
+        let expected = DeviceRecords { host_heartbeat: Some(record(1, stamp)), grace_requests: vec![request] };
+        assert_eq!(other.poll(VOTER, Some(request)), Some(expected));
+        assert_eq!(host.checked(epoch, record(1, stamp + 2)), [request]);
+    }
+    let restarted = DeviceRecord { incarnation: 8, ..record(2, 1) };
+    other.poll(VOTER, Some(restarted));
+    assert_eq!(host.checked(epoch, record(1, 30)), [restarted]);
+}
+
+#[test]
+fn a_new_host_gets_the_last_heartbeat_of_exactly_the_previous_epoch() {
+    let shared = tempfile::tempdir().expect("a folder");
+    let [mut first, mut second] = [1, 2].map(|node| Node::new(node, shared.path()));
+    let (epoch, _) = first.taken(true);
+    first.checked(epoch, record(1, 10));
+    for expected in [Some(record(1, 10)), None] {
+        second.ask(false);
+        let Said::Event(Event::WitnessTaken { previous_heartbeat, .. }) = second.next() else { panic!("not taken") };
+        assert_eq!(previous_heartbeat, expected);
+    }
+}
+
+#[test]
+fn a_folder_without_the_store_of_the_voter_grants_no_grace() {
+    let shared = tempfile::tempdir().expect("a folder");
+    let mut node = Node::new(2, shared.path());
+    assert_eq!(node.poll(VOTER, Some(record(2, 1))), Some(DeviceRecords::default()));
+    assert!(!shared.path().join("quorum").exists(), "a poll has created the folder");
+    // As where every machine has a folder of its own, and the witness got a new voter id on another.
+    let (epoch, _) = node.taken(true);
+    node.checked(epoch, record(2, 5));
+    assert_eq!(node.poll(VoterId(10), Some(record(2, 6))), Some(DeviceRecords::default()));
+}
+
+#[test]
+fn a_grace_request_that_cannot_be_read_ends_the_hosting() {
+    let shared = tempfile::tempdir().expect("a folder");
+    let mut host = Node::new(1, shared.path());
+    let (epoch, _) = host.taken(true);
+    let folder = DeviceSpec::read(&Hive::new(), Guid(1)).folder(shared.path()).expect("the folder");
+    std::fs::write(folder.join("grace-2-7.json"), "{").expect("written");
+    host.witness.check(epoch, record(1, 5));
+    assert!(host.lost(epoch).contains("grace-2-7.json is damaged"));
 }

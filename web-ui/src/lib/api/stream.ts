@@ -162,8 +162,8 @@ export class Stream {
 
 /** Two answers with the same position tell the same story. */
 function position(cluster: unknown): string {
-  const { Applied, Quorate, Leader } = (cluster ?? {}) as Record<string, unknown>;
-  return JSON.stringify([Applied ?? null, Quorate ?? null, Leader ?? null]);
+  const { Applied, Quorate, InGrace, Leader } = (cluster ?? {}) as Record<string, unknown>;
+  return JSON.stringify([Applied ?? null, Quorate ?? null, InGrace ?? null, Leader ?? null]);
 }
 
 function json(text: unknown): unknown {

@@ -23,28 +23,30 @@ fn cluster() {
     check(
         "/cluster",
         expect![[r#"
-        {
-          "AnsweredBy": "n1",
-          "Applied": 15,
-          "DetectionMs": 2500,
-          "FenceMs": 3000,
-          "FunctionalLevel": 3,
-          "Id": "00000000-0000-0000-0000-0000000000c1",
-          "Incarnation": 7,
-          "Lab": false,
-          "Leader": "n1",
-          "Name": "TEST",
-          "Properties": {
-            "SameSubnetDelay": 250
-          },
-          "Quorate": true,
-          "QuorumResource": null,
-          "QuorumType": "NodeMajority",
-          "Stale": false,
-          "Time": "2026-01-31T12:00:00.000Z",
-          "Version": "0.1.0"
-        }
-    "#]],
+            {
+              "AnsweredBy": "n1",
+              "Applied": 15,
+              "DetectionMs": 2500,
+              "FenceMs": 3000,
+              "FunctionalLevel": 3,
+              "GraceMs": 2875,
+              "Id": "00000000-0000-0000-0000-0000000000c1",
+              "InGrace": false,
+              "Incarnation": 7,
+              "Lab": false,
+              "Leader": "n1",
+              "Name": "TEST",
+              "Properties": {
+                "SameSubnetDelay": 250
+              },
+              "Quorate": true,
+              "QuorumResource": null,
+              "QuorumType": "NodeMajority",
+              "Stale": false,
+              "Time": "2026-01-31T12:00:00.000Z",
+              "Version": "0.1.0"
+            }
+        "#]],
     );
 }
 

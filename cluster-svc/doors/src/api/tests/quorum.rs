@@ -111,7 +111,11 @@ fn a_node_without_quorum_says_what_it_hears() {
 fn nodes_and_properties_tell_of_votes() {
     let fake = Fake::with_witness();
     fake.set_prevent_quorum();
-    fake.must(Command::NodeDown { node: NodeId(3), incarnation: 7 });
+    fake.must(Command::NodeDown {
+        node: NodeId(3),
+        incarnation: 7,
+        removal: cluster_engine::state::Removal::default(),
+    });
     fake.must(Command::QuorumForced {
         node: NodeId(1),
         incarnation: 7,

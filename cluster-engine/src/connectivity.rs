@@ -1,0 +1,384 @@
+//! Members all hear each other (reference 7.3). The leader has no part in deciding who stays.
+//!
+//! 1. Link states are flooded with the heartbeats: each node says whom it has lost, and relays what it knows of the nodes
+//!    that the receiver does not hear.
+//! 2. When a link is lost between two living nodes and the graph has stopped changing, every node computes the same
+//!    [`surviving_set`]. The wait matters: nodes miss a dying node at different times, which looks like lost links.
+//! 3. Only link states pass between that set and the *pruned* nodes. Elections, leases, fencing and arbitration do the rest.
+//!    To them it is a loss of messages, so it needs no safety argument.
+//! 4. A node that is not a member cannot join while it has lost a member.
+//! 5. A pruned node reports when it has stopped everything, and is then fenced without delay. This is the one safety rule
+//!    here: see [`Connectivity::has_self_fenced`].
+
+use clusreg::VecMap;
+use serde::{Deserialize, Serialize};
+
+use crate::engine::Engine;
+use crate::event::Effect;
+use crate::quorum::{ConnectivityGraph, MembershipView, NodeSet, surviving_set};
+use crate::state::{ClusterState, Node, NodeState};
+use crate::{Millis, NodeId, Subject, Time, executor};
+
+/// The graph counts when it has not changed for this many heartbeats,
+const SETTLE_HEARTBEATS: u64 = 2;
+/// or has been changing for this many detection times.
+const SETTLE_LIMIT_DETECTIONS: u64 = 2;
+
+/// What one node has said of its links.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct LinkState {
+    node: NodeId,
+    /// Its incarnation and its monotonic time.
+    version: (u64, Time),
+    /// How long it has been held by the nodes that relayed it.
+    age: Millis,
+    /// Silent for the node timeout.
+    lost: NodeSet,
+    /// Silent for half of it.
+    suspected: NodeSet,
+    lacks_witness: bool,
+    /// It was started with prevent quorum and has not joined yet, so it votes for nobody.
+    is_prevented: bool,
+    /// It is pruned, runs nothing, and has applied the log up to this index.
+    self_fenced_at: Option<u64>,
+}
+
+/// The link states that go with a heartbeat.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LinkStates {
+    states: Vec<LinkState>,
+    /// The newest that the sender knows, with its log index. A pruned node does not get the log.
+    view: (u64, MembershipView),
+}
+
+/// What a node knows of all links.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Connectivity {
+    /// When each node was last heard directly, pruned or not.
+    heard: VecMap<NodeId, Time>,
+    /// The newest link state of each other node, and the local time at which it was made.
+    states: VecMap<NodeId, (LinkState, Time)>,
+    view: (u64, MembershipView),
+    lost: NodeSet,
+    suspected: NodeSet,
+    graph: ConnectivityGraph,
+    /// When the graph changed first and last since it was last evaluated.
+    changing: Option<(Time, Time)>,
+    pruned: NodeSet,
+    /// Nodes that cannot join until the graph has settled.
+    blocked: NodeSet,
+    /// Members whose removal this node has logged (event 1135) without having quorum.
+    pub(crate) logged_down: NodeSet,
+    was_self_fenced: bool,
+    /// Something has changed since `flooded_at`.
+    is_dirty: bool,
+    flooded_at: Time,
+    /// The index of the last entry with a request of each node.
+    last_requests: VecMap<NodeId, u64>,
+    /// The index of the last snapshot that was installed; it may cover such entries.
+    pub(crate) restored: u64,
+}
+
+impl Connectivity {
+    pub(crate) fn request_applied(&mut self, node: NodeId, index: u64) {
+        self.last_requests.insert(node, index);
+    }
+
+    /// Has that incarnation reported that it runs nothing, with no request of it applied since? It starts nothing until such a
+    /// request is applied, so it can be fenced at once.
+    pub(crate) fn has_self_fenced(&self, node: NodeId, incarnation: u64) -> bool {
+        let last_request = self.last_requests.get(&node).copied().unwrap_or(0).max(self.restored);
+        let state = self.states.get(&node).filter(|(state, _)| state.version.0 == incarnation);
+        state.is_some_and(|(state, _)| state.self_fenced_at.is_some_and(|applied| applied >= last_request))
+    }
+
+    pub(crate) fn is_prevented(&self, node: NodeId) -> bool {
+        self.states.get(&node).is_some_and(|(state, _)| state.is_prevented)
+    }
+
+    /// Returns whether the graph has to be evaluated again.
+    fn set_view(&mut self, view: (u64, MembershipView), now: Time) -> bool {
+        let is_due = std::mem::replace(&mut self.view, view).1 != view.1 && !self.graph.lost_links.is_empty();
+        if is_due {
+            // As if it had been changing for ever: the graph itself has settled.
+            self.changing.get_or_insert((Time(0), now));
+        }
+        is_due
+    }
+
+    /// Evaluates the graph once it has settled.
+    fn prune(&mut self, now: Time, settle: Millis, limit: Millis) {
+        let view = self.view.1;
+        let has_settled = |(first, last): (Time, Time)| now.since(last) >= settle || now.since(first) >= limit;
+        if self.graph.lost_links.is_empty() {
+            (self.pruned, self.blocked, self.changing) = (NodeSet::EMPTY, NodeSet::EMPTY, None);
+        } else if self.changing.is_some_and(has_settled) {
+            let pruned = self.graph.alive - surviving_set(&self.graph, view);
+            (self.pruned, self.blocked, self.changing) = (pruned, NodeSet::EMPTY, None);
+        } else if self.changing.is_some() {
+            let links = self.graph.lost_links.iter().map(|(a, b)| NodeSet::of(*a) | NodeSet::of(*b));
+            let ends = links.filter(|link| link.intersects(view.members)).fold(NodeSet::EMPTY, |all, link| all | link);
+            self.blocked = ends - view.members;
+        }
+    }
+}
+
+fn view_of(state: &ClusterState) -> MembershipView {
+    let voters = &state.quorum.voters.voters;
+    MembershipView {
+        members: state.nodes.values().filter(|node| node.state == NodeState::Up).map(|node| node.id).collect(),
+        voters: state.nodes.values().filter(|node| voters.contains(&node.voter)).map(|node| node.id).collect(),
+        witness_has_vote: state.quorum.witness.as_ref().is_some_and(|witness| voters.contains(&witness.voter)),
+        witness_owner: state.quorum_owner().into_iter().collect(),
+    }
+}
+
+impl Engine {
+    /// For a heartbeat: this node's link state, and those that the receiver does not get at first hand.
+    pub(crate) fn link_states(&self, to: NodeId) -> LinkStates {
+        let known = &self.connectivity;
+        let receiver = known.states.get(&to).filter(|_| known.graph.alive.contains(to));
+        let wanted = receiver.map_or(NodeSet::ALL, |(state, _)| state.suspected) & known.graph.alive;
+        let relayed = wanted.iter().filter_map(|node| known.states.get(&node));
+        let relayed = relayed.map(|(state, made)| LinkState { age: self.now.since(*made), ..*state });
+        // A node without a cluster state does not know whom it should hear.
+        let own = self.has_state().then(|| self.own_link_state());
+        LinkStates { states: relayed.chain(own).collect(), view: known.view }
+    }
+
+    fn own_link_state(&self) -> LinkState {
+        LinkState {
+            node: self.config.node,
+            version: (self.config.incarnation, self.now),
+            age: Millis(0),
+            lost: self.connectivity.lost,
+            suspected: self.connectivity.suspected,
+            lacks_witness: self.grace.is_device_unreachable(),
+            is_prevented: self.prevented,
+            self_fenced_at: self.is_self_fenced().then(|| self.state().applied),
+        }
+    }
+
+    pub(crate) fn receive_link_states(&mut self, from: NodeId, received: &LinkStates) {
+        let (me, known) = (self.config.node, &mut self.connectivity);
+        known.heard.insert(from, self.now);
+        let mut is_news = known.suspected.contains(from);
+        if received.view.0 > known.view.0 {
+            is_news |= known.set_view(received.view, self.now);
+        }
+        for state in received.states.iter().filter(|state| state.node != me) {
+            if known.states.get(&state.node).is_none_or(|(old, _)| old.version < state.version) {
+                let old = known.states.insert(state.node, (*state, self.now - state.age));
+                is_news |= old.is_none_or(|(old, _)| old.lost != state.lost) || !known.graph.alive.contains(state.node);
+            }
+        }
+        // A node that was added while this one was away would never get a heartbeat from it.
+        let has_lost_me = |state: &LinkState| state.node == from && state.lost.contains(me);
+        if received.states.iter().any(has_lost_me) && !self.state().nodes.contains_key(&from) {
+            self.beats.answers.insert(from);
+        }
+        if is_news {
+            self.update_connectivity();
+        }
+    }
+
+    /// When `node` counts as down unless somebody hears it before.
+    pub(crate) fn node_deadline(&self, node: NodeId) -> Time {
+        let relayed = self.connectivity.states.get(&node).map(|(_, made)| *made);
+        relayed.max(self.membership.last_heard(node)).unwrap_or(self.membership.started()) + self.timeout_of(node)
+    }
+
+    /// The node timeout between `node` and this one, or the shorter one of a living neighbour that has lost it.
+    fn timeout_of(&self, node: NodeId) -> Millis {
+        let (state, known) = (self.state(), &self.connectivity);
+        let mut timeout = state.heartbeats_between(self.config.node, node).node_timeout();
+        if state.config.is_stretched() {
+            let neighbours = known.states.values().filter(|(other, _)| other.lost.contains(node));
+            let living = neighbours.filter(|(other, _)| known.graph.alive.contains(other.node));
+            timeout = living
+                .map(|(other, _)| state.heartbeats_between(other.node, node).node_timeout())
+                .fold(timeout, Ord::min);
+        }
+        timeout
+    }
+
+    /// May a link between two members be about to be lost? No vote changes then, because pruning counts the votes of before.
+    pub(crate) fn is_link_suspected(&self) -> bool {
+        let known = &self.connectivity;
+        let staying = (known.graph.alive & known.view.1.members) - known.pruned;
+        let others = known.states.values().map(|(state, _)| (state.node, state.suspected));
+        let mut all = others.chain([(self.config.node, known.suspected)]);
+        all.any(|(node, suspected)| staying.contains(node) && staying.intersects(suspected))
+    }
+
+    fn is_self_fenced(&self) -> bool {
+        self.is_pruned(self.config.node) && self.participation.must_report_first() && !self.executor.is_active()
+    }
+
+    pub(crate) fn is_pruned(&self, node: NodeId) -> bool {
+        self.connectivity.pruned.contains(node)
+    }
+
+    /// Is everything but link states from that node dropped?
+    pub(crate) fn ignores(&self, node: NodeId) -> bool {
+        let outside = self.connectivity.pruned | self.connectivity.blocked;
+        node != self.config.node && (outside.contains(node) || outside.contains(self.config.node))
+    }
+
+    pub(crate) fn update_connectivity(&mut self) {
+        let (me, now) = (self.config.node, self.now);
+        let Some(state) = self.state.as_ref().filter(|state| state.nodes.len() > 1) else { return };
+        let known = &mut self.connectivity;
+        if state.applied > known.view.0 {
+            known.set_view((state.applied, view_of(state)), now);
+        }
+        let (mut lost, mut suspected) = (NodeSet::EMPTY, NodeSet::EMPTY);
+        for node in state.nodes.keys().copied().filter(|node| *node != me) {
+            // A node that has just been added gets the whole timeout to connect.
+            let silence = now.since(*known.heard.entry(node).or_insert(now));
+            let timeout = state.heartbeats_between(me, node).node_timeout();
+            if silence.0 >= timeout.0 / 2 {
+                suspected = suspected | NodeSet::of(node);
+            }
+            if silence >= timeout {
+                lost = lost | NodeSet::of(node);
+            }
+        }
+        known.is_dirty |= known.suspected != suspected;
+        (known.lost, known.suspected) = (lost, suspected);
+        known.logged_down = known.logged_down & (suspected | known.pruned);
+        let settle =
+            Millis(if self.config.sabotage.prune_at_once { 0 } else { state.heartbeat_delay().0 * SETTLE_HEARTBEATS });
+
+        let (graph, is_self_fenced, was_pruned) =
+            (self.connectivity_graph(), self.is_self_fenced(), self.is_pruned(me));
+        let (limit, tick) = (Millis(self.detection().0 * SETTLE_LIMIT_DETECTIONS), self.tick_length());
+        let known = &mut self.connectivity;
+        known.is_dirty |= std::mem::replace(&mut known.was_self_fenced, is_self_fenced) != is_self_fenced;
+        if graph != known.graph {
+            known.is_dirty |= graph.lost_links != known.graph.lost_links;
+            known.changing = Some((known.changing.map_or(now, |(first, _)| first), now));
+            known.graph = graph;
+        }
+        known.prune(now, settle, limit);
+        // News is flooded at once, so that a node that is heard again need not wait. But only once in a tick: in a large cluster
+        // every heartbeat brings news to somebody.
+        if known.is_dirty && now.since(known.flooded_at) >= tick {
+            (known.is_dirty, known.flooded_at) = (false, now);
+            self.beat_now();
+        }
+        if self.is_pruned(me) && !was_pruned {
+            self.log_pruned();
+        }
+    }
+
+    fn connectivity_graph(&self) -> ConnectivityGraph {
+        // Only by its age: a node that has lost its store sends heartbeats, but nothing that replaces its old link state.
+        let current =
+            self.connectivity.states.values().filter(|(state, made)| self.now < *made + self.timeout_of(state.node));
+        let states = current.map(|(state, _)| *state).chain([self.own_link_state()]);
+        let mut graph = ConnectivityGraph::default();
+        let mut with_losses = Vec::new();
+        for state in states {
+            graph.alive = graph.alive | NodeSet::of(state.node);
+            if state.lacks_witness {
+                graph.without_witness = graph.without_witness | NodeSet::of(state.node);
+            }
+            if !state.lost.is_empty() {
+                with_losses.push((state.node, state.lost - NodeSet::of(state.node)));
+            }
+        }
+        for (node, lost) in with_losses {
+            graph.lost_links.extend((lost & graph.alive).iter().map(|other| (node.min(other), node.max(other))));
+        }
+        graph.lost_links.sort_unstable();
+        graph.lost_links.dedup();
+        graph
+    }
+
+    fn log_pruned(&mut self) {
+        let (state, me, known) = (self.state(), self.config.node, &self.connectivity);
+        let name = |node: &NodeId| format!("'{}'", state.node_name(*node));
+        let links = &known.graph.lost_links;
+        let Some((a, b)) = links.iter().find(|(a, b)| *a == me || *b == me).or(links.first()) else { return };
+        let network = state.wire_of(me).map(|(_, network)| network).unwrap_or_default();
+        let mut notice =
+            self.event::<1129>(&[&network, &format!("{} and {} do not hear each other", name(a), name(b))]);
+        notice.subject = Some(Subject::Node(state.node_name(me)));
+        let staying: Vec<String> = (known.graph.alive - known.pruned).iter().map(|node| name(&node)).collect();
+        notice.why = vec![match staying.is_empty() {
+            true => "members must all hear each other, and no such set of nodes has quorum".to_owned(),
+            false => format!("members must all hear each other; the cluster goes on with {}", staying.join(", ")),
+        }];
+        self.push(Effect::Notice(notice.into()));
+    }
+
+    /// Without quorum nothing is committed, so a member logs by itself whom it has lost (event 1135): at the threshold, or
+    /// when it `gives_up` a moment before that.
+    pub(crate) fn log_lost_members(&mut self, gives_up: bool) {
+        let (state, me, known) = (self.state(), self.config.node, &self.connectivity);
+        if !executor::is_member(state, me, self.config.incarnation) {
+            return;
+        }
+        let is_lost = |id: NodeId| match self.is_pruned(me) || gives_up {
+            true => known.suspected.contains(id),
+            false => self.is_pruned(id) || self.node_deadline(id) <= self.now,
+        };
+        let members = state.nodes.values().filter(|node| node.id != me && node.state == NodeState::Up);
+        let lost: NodeSet = members.map(|node| node.id).filter(|id| is_lost(*id)).collect();
+        for node in (lost - known.logged_down).iter() {
+            let mut notice = self.event::<1135>(&[&self.state().node_name(node)]);
+            notice.why = vec![self.state().removal_reason(node, self.is_pruned(node))];
+            self.push(Effect::Notice(notice.into()));
+        }
+        self.connectivity.logged_down = self.connectivity.logged_down | lost;
+    }
+
+    /// A heartbeat of that incarnation has arrived. After a silence that nearly had it removed, that is event 1592.
+    pub(crate) fn log_reconnection(&mut self, from: NodeId, incarnation: u64) {
+        let silence = self.membership.last_heard(from).map_or(Millis(0), |heard| self.now.since(heard));
+        let is_member = |node: &Node| node.state == NodeState::Up && node.incarnation == incarnation;
+        if silence.0 < self.detection().0 / 2
+            || !self.participation.keeps_running()
+            || !self.state().nodes.get(&from).is_some_and(is_member)
+            || silence >= self.state().config.heartbeats().node_timeout()
+        {
+            return;
+        }
+        let (me, name) = (self.state().node_name(self.config.node), self.state().node_name(from));
+        self.push(Effect::Notice(self.event::<1592>(&[&me, &name, &silence.0.to_string()]).into()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_of_self_fencing_counts_only_until_the_node_may_have_rejoined() {
+        let (node, none) = (NodeId(2), NodeSet::EMPTY);
+        let (version, age) = ((7, Time(1)), Millis(0));
+        let state = LinkState {
+            node,
+            version,
+            age,
+            lost: none,
+            suspected: none,
+            lacks_witness: false,
+            is_prevented: false,
+            self_fenced_at: Some(40),
+        };
+        let mut known = Connectivity::default();
+        known.states.insert(node, (state, Time(1)));
+        known.request_applied(node, 40);
+        known.request_applied(NodeId(3), 41);
+        assert!(known.has_self_fenced(node, 7));
+        assert!(!known.has_self_fenced(node, 8), "another incarnation");
+        assert!(
+            !Connectivity { restored: 41, ..known.clone() }.has_self_fenced(node, 7),
+            "a snapshot may hide a request"
+        );
+        known.request_applied(node, 42);
+        assert!(!known.has_self_fenced(node, 7), "it has rejoined");
+    }
+}

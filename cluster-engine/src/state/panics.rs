@@ -1,0 +1,89 @@
+//! Contains a panic in the state machine to the command that caused it.
+//!
+//! Applying an entry is deterministic, so an uncaught panic would end every node, and again at each start: the entry is
+//! in their journals. Instead the entry is rolled back and applied again with that command refused. Every node hits the
+//! same panic, and so refuses the same command.
+//!
+//! A panic is still a bug. It is reported in [`Applied::panics`], and tests and storms fail on it.
+
+use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::apply::Applied;
+use super::command::{Answer, Command, LogBatch};
+use super::effects::Effects;
+use super::objects::ClusterState;
+use crate::replica::Voters;
+use crate::{Component, Level, Notice, Refusal, code};
+
+/// How far the application of an entry has come, and which of its proposals are refused without being executed.
+#[derive(Default)]
+pub(super) struct Attempt {
+    /// Positions in [`LogBatch::proposals`].
+    pub(super) refused: BTreeSet<usize>,
+    /// The proposal that is being executed.
+    pub(super) current: Option<usize>,
+}
+
+impl ClusterState {
+    /// Applies an entry, refusing each proposal that panics.
+    pub(super) fn apply_entry(&mut self, index: u64, batch: &LogBatch, with_updates: bool) -> Applied {
+        assert!(index > self.applied, "entry {index} was applied before (now at {})", self.applied);
+        self.applied = index;
+        let (mut attempt, mut panics) = (Attempt::default(), Vec::new());
+        let applied = loop {
+            match self.or_roll_back(|state| state.apply_proposals(batch, with_updates, &mut attempt)) {
+                Ok(applied) => break applied,
+                Err(message) => panics.push(message),
+            }
+            // A panic outside any command would only come again.
+            if !attempt.current.take().is_some_and(|position| attempt.refused.insert(position)) {
+                break self.refuse_entry(batch);
+            }
+        };
+        Applied { panics, ..applied }
+    }
+
+    /// Applies a change of the voters, with its notices and the panic, if any. The change itself cannot be refused, only what
+    /// follows from it for the witness.
+    pub(super) fn apply_voters(&mut self, index: u64, voters: &Voters) -> (Vec<Notice>, Vec<String>) {
+        match self.or_roll_back(|state| state.voters_changed(index, voters)) {
+            Ok(notices) => (notices, Vec::new()),
+            Err(message) => {
+                (self.applied, self.quorum.voters) = (index, voters.clone());
+                (Vec::new(), vec![message])
+            }
+        }
+    }
+
+    /// Runs a change. If it panics, the state is as before and the error is the panic's message.
+    fn or_roll_back<T>(&mut self, change: impl FnOnce(&mut ClusterState) -> T) -> Result<T, String> {
+        let before = self.clone();
+        catch_unwind(AssertUnwindSafe(|| change(self))).map_err(|payload| {
+            *self = before;
+            let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
+            text.or_else(|| payload.downcast_ref::<String>().cloned()).unwrap_or_default()
+        })
+    }
+
+    /// Refuses every proposal, and does nothing else: not even time passes.
+    fn refuse_entry(&mut self, batch: &LogBatch) -> Applied {
+        let mut effects = Effects::new(self.applied, self.at);
+        let outcomes =
+            batch.proposals.iter().map(|proposal| (proposal.id, self.apply_once(proposal, true, &mut effects)));
+        let outcomes = outcomes.collect();
+        Applied { outcomes, notices: effects.notices.into_iter().map(Into::into).collect(), ..Applied::default() }
+    }
+}
+
+/// The outcome of a command that panicked. It is replicated, so it cannot quote the panic, whose text depends on the build.
+pub(super) fn refuse(command: &Command, effects: &mut Effects) -> Result<Answer, Refusal> {
+    let text = format!(
+        "{} was refused because of a bug in Wolfden, and nothing was changed. The cluster log of every node has the \
+         details, at entry {}; please report them.",
+        command.name(),
+        effects.index
+    );
+    effects.tell(Level::Critical, Component::Cs, None, text.as_str());
+    Err(Refusal::new(code::ERROR_INTERNAL_ERROR, text))
+}
