@@ -17,7 +17,7 @@ describe('the picture in a report', () => {
   test('counts a group as away from the death of its node', () => {
     const [web] = drawn.groups;
     expect(web?.name).toBe('<Web> & Co');
-    expect(gaps(web?.spans ?? [])).toEqual([{ from: 0, to: 1153, isOpen: false }]);
+    expect(gaps(web?.spans ?? [])).toEqual([{ from: 0, to: 1155, isOpen: false }]);
   });
   test('leaves out groups without resources', () => expect(drawn.groups).toHaveLength(1));
   test('says who held the votes', () =>

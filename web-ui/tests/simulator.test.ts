@@ -30,13 +30,16 @@ const script = (file: string) => text(file).split(/^---$/m)[0] ?? '';
 const THREE =
   'nodes 3\ngroup Web on n1\nresource App in Web\ngroup Files on n2\nresource Share in Files\nonline Web\nonline Files\nbegin\n';
 
-/** Plays a story to its end in slices of so many ms. */
-function played(file: string, slice: number): { log: string[]; failures: string[] } {
+/** Plays a story to its end in slices of so many ms. `end`: when its last line was done; the last slice may reach beyond that. */
+function played(file: string, slice: number): { log: string[]; failures: string[]; end: number } {
   const run = new Run(module);
   let progress = run.ask<Progress>({ Open: { text: text(file) } });
-  for (let to = 0; !progress.Ended; to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : slice))
+  let end = 0;
+  for (let to = 0; !progress.Ended; to = Math.max(to, progress.Now) + (progress.Now > 100_000 ? 60_000 : slice)) {
     progress = run.ask<Progress>({ Run: { to } });
-  return { log: run.ask<{ Log: string[] }>('Story').Log, failures: progress.Failures };
+    end = progress.Steps.at(-1)?.To ?? end;
+  }
+  return { log: run.ask<{ Log: string[] }>('Story').Log, failures: progress.Failures, end };
 }
 
 /** The runner wants to be heard between two long tests. */
@@ -47,9 +50,14 @@ describe('every scenario', () => {
   test.each(files)('%s gives the log of the native run', (file) => {
     const expected = (text(file).split(/^---$/m)[1] ?? '').trim().split('\n');
     for (const slice of [7, 100]) {
-      const { log, failures } = played(file, slice);
+      const { log, failures, end } = played(file, slice);
       expect(failures).toEqual([]);
-      expect(log.map((line) => line.trimEnd())).toEqual(expected.map((line) => line.trimEnd()));
+      expect(log.slice(0, expected.length).map((line) => line.trimEnd())).toEqual(
+        expected.map((line) => line.trimEnd()),
+      );
+      // The page lets time go on after the last line, and the native run does not. Nothing else may have been added.
+      const added = log[expected.length];
+      if (added !== undefined) expect(Math.round(parseFloat(added) * 1000), added).toBeGreaterThanOrEqual(end);
     }
   });
 });
@@ -188,12 +196,11 @@ describe('what the nodes hold together', () => {
   const held = newest === null || all === null ? null : together(newest, history, all);
   test('the disk goes from its dead owner to the one that has won it', () =>
     expect(held?.witness?.spans.map((span) => span.owner)).toEqual(['n1', null, 'n2']));
-  test('the votes are lost until then, and the engine says which are in force', () => {
-    expect(held?.votes.spans.map((span) => span.look)).toContain('lost');
-    expect(held?.votes.spans[0]?.texts).toContain('n1 n2 disk');
-    expect(new Set(held?.votes.spans.map((span) => /of (\d)/.exec(span.texts?.[0] ?? '')?.[1])).size).toBeGreaterThan(
-      1,
-    );
+  test('the survivor keeps quorum meanwhile, and the three votes stay in force', () => {
+    const spans = held?.votes.spans ?? [];
+    expect(spans.map((span) => span.look)).not.toContain('lost');
+    expect(spans.map((span) => span.texts?.at(-2))).toEqual(['n1 n2 disk', 'n2', 'n2 disk', 'n1 n2 disk']);
+    expect(spans.map((span) => /of (\d)/.exec(span.texts?.[0] ?? '')?.[1])).toEqual(['3', '3', '3', '3']);
   });
 });
 
