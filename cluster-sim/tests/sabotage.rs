@@ -56,7 +56,6 @@ table! {
     // Rules of the engine.
     no_fence_delay: engine(|e| e.no_fence_delay = true), Freezing 42, ["one_host", "fenced_has_stopped"];
     ignore_lease: engine(|e| e.ignore_lease = true), Nodes 7, ["one_host", "fenced_has_stopped"];
-    trust_stale_state: engine(|e| e.trust_stale_state = true), Parting 19, ["one_host", "owner_durable"];
     answer_before_commit: engine(|e| e.answer_before_commit = true), Dying 7, ["acknowledged_is_kept"];
     unknown_is_refused: engine(|e| e.unknown_is_refused = true), Dying 33, ["refusal_changes_nothing"];
     read_without_asking: engine(|e| e.read_without_asking = true), Reading 0, ["acknowledged_is_kept"];
@@ -109,6 +108,7 @@ table! {
 #[test]
 fn a_scenario_fails_without_the_rule_that_it_shows() {
     for (name, sabotage, failure) in [
+        ("lease-returns-before-the-log", engine(|e| e.trust_stale_state = true), "one_host"),
         ("threshold-lowered-while-a-node-is-down", engine(|e| e.grant_without_length = true), "was broken"),
         ("threshold-lowered-before-a-stale-node-leads", engine(|e| e.lease_before_apply = true), "was broken"),
         ("threshold-lowered-while-a-node-is-in-grace", engine(|e| e.forget_timeouts_early = true), "was broken"),
