@@ -65,6 +65,8 @@ pub(crate) struct Arbiter {
     futile: u32,
     /// Since when exactly the vote of the witness is missing here.
     pub(crate) needed_since: Option<Time>,
+    /// This node never arbitrates again.
+    pub(crate) is_evicted: bool,
 }
 
 #[derive(Debug, Default)]
@@ -150,6 +152,7 @@ impl Engine {
         }
         self.follow_quorum_resource();
         self.note_need();
+        self.arbiter.is_evicted |= self.arbiter.hosted().is_some() && self.learns_of_eviction();
         match self.intent() {
             Intent::Host(why) => self.fight(why),
             // What is owned without being used keeps others from it.

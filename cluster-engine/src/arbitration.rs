@@ -6,6 +6,7 @@ use crate::Millis;
 use crate::engine::Engine;
 use crate::executor;
 use crate::quorum::{Standing, WitnessAccess, standing};
+use crate::replica::Replica;
 use crate::state::{ClusterState, NodeState, ResourceState};
 use crate::{Guid, NodeId};
 
@@ -32,6 +33,9 @@ impl Engine {
         let Some(witness) = &state.quorum.witness else { return Intent::Keep };
         if self.rejoining.is_some() {
             return Intent::Leave("this node rejoins another lineage");
+        }
+        if self.arbiter.is_evicted {
+            return Intent::Leave("this node was evicted");
         }
         if self.is_pruned(self.config.node) {
             return Intent::Leave("this node is not among those that go on");
@@ -117,6 +121,9 @@ impl Engine {
         let votes = state.votes_in_force();
         let access = if self.arbiter.hosted().is_some() { WitnessAccess::Owned } else { WitnessAccess::Reachable };
         match standing(&votes, &part, access) {
+            Standing::Keeps if self.withholds_device(state) => Intent::Host(vec![
+                "no leader was elected, so the votes may have changed; the quorum resource runs here".to_owned(),
+            ]),
             Standing::Keeps => Intent::Keep,
             Standing::Lost => Intent::Leave("its vote would not make a majority here"),
             Standing::NeedsWitness => {
@@ -137,6 +144,24 @@ impl Engine {
                 ])
             }
         }
+    }
+
+    /// In grace the quorum resource goes on defending the device. If this node has missed a change of votes that made the
+    /// witness necessary, nobody else can win it.
+    fn withholds_device(&self, state: &ClusterState) -> bool {
+        self.participation.is_in_grace()
+            && self.witness_host().is_none()
+            && !self.leader_is_heard()
+            && self.lease().is_some_and(|until| self.now.since(until) >= self.detection())
+            && self.executor.active().any(|resource| state.is_quorum_resource(resource))
+    }
+
+    /// Has the log that this node got from the witness shown that it was evicted while it was away?
+    pub(crate) fn learns_of_eviction(&self) -> bool {
+        let is_current = |(first, leading): &(u64, &Replica)| leading.applied() >= *first;
+        let Some((_, leading)) = self.led_from.zip(self.leading()).filter(is_current) else { return false };
+        !leading.voters().has(self.config.voter)
+            || self.may_grant() && !self.state().nodes.contains_key(&self.config.node)
     }
 
     /// Is this node the one that fights for the witness? The owner of the quorum resource, if it is in this part, else the

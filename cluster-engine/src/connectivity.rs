@@ -212,7 +212,8 @@ impl Engine {
     }
 
     fn is_self_fenced(&self) -> bool {
-        self.is_pruned(self.config.node) && self.participation.must_report_first() && !self.executor.is_active()
+        let has_stopped = !self.executor.is_active() || self.config.sabotage.self_fence_while_running;
+        self.is_pruned(self.config.node) && self.participation.must_report_first() && has_stopped
     }
 
     pub(crate) fn is_pruned(&self, node: NodeId) -> bool {

@@ -91,6 +91,9 @@ impl Engine {
         if !self.is_of_this_lineage(from, &message) || !self.believes(from, &message) {
             return;
         }
+        if let Some(network) = message.way {
+            self.links.record_arrival(from, network, self.now);
+        }
         for body in &message.said {
             if let PeerBody::LinkStates(states) = body {
                 self.receive_link_states(from, states);

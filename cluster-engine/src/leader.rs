@@ -5,7 +5,7 @@ use crate::engine::Engine;
 use crate::event::PeerBody;
 use crate::membership::fence_length;
 use crate::quorum::Witness;
-use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterId};
+use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterChange, VoterId};
 use crate::state::{Command, LogBatch, NodeState, Removal};
 use crate::{Millis, Time};
 
@@ -24,6 +24,8 @@ pub(crate) struct Duties {
     timeouts_applied: Option<(u64, Time)>,
     /// When the next node is to be declared down or fenced, unless it is heard before.
     pub(crate) next_verdict: Option<Time>,
+    /// The change of a vote that is due, and the last log index applied when it became so.
+    pub(crate) vote_change: Option<(VoterChange, u64)>,
     /// When leadership was last handed over: not again at once, so that two voters never play ball with it.
     handed_over: Option<Time>,
 }

@@ -6,6 +6,8 @@
 //!    receive on others; each node's heartbeats list the peers missing on each network.
 //! 3. A link is lost if it is silent for the detection time while the node is reachable elsewhere. The leader learns of
 //!    all such losses and records them in the state (`state/links`).
+//! 4. A node whose state may be out of date also uses the network on which it has just heard the other one: that may have been
+//!    enabled while it was away.
 //!
 //! None of this applies with a single network.
 
@@ -51,14 +53,29 @@ struct Heard {
     last: Option<(Heartbeat, Time)>,
     /// The networks on which it is missed: when the first heartbeat came elsewhere that did not come there.
     missing: VecMap<Guid, Time>,
+    /// When a message last came on each network.
+    arrived: VecMap<Guid, Time>,
+}
+
+impl Links {
+    /// Records the network of a message, even of one that is dropped because its sender is pruned.
+    pub(crate) fn record_arrival(&mut self, from: NodeId, network: Guid, now: Time) {
+        self.heard.entry(from).or_default().arrived.insert(network, now);
+    }
 }
 
 impl Engine {
     /// The networks over which this node and that one talk, the best first; none when there is nothing to choose.
     fn ways(&self, to: NodeId) -> impl Iterator<Item = &Network> {
         let (me, networks) = (self.config.node, &self.state().config.networks);
+        let is_used_by_peer = move |network: &Network| {
+            let arrived = self.links.heard.get(&to).and_then(|heard| heard.arrived.get(&network.id));
+            arrived.is_some_and(|at| self.now.since(*at) < self.detection())
+        };
         let is_common = move |network: &&Network| {
-            network.is_internal() && network.interfaces.contains_key(&me) && network.interfaces.contains_key(&to)
+            (network.is_internal() || !self.participation.may_run() && is_used_by_peer(network))
+                && network.interfaces.contains_key(&me)
+                && network.interfaces.contains_key(&to)
         };
         networks.iter().filter(move |_| networks.len() > 1 && to != me).filter(is_common)
     }

@@ -208,7 +208,8 @@ impl Engine {
             return;
         }
         if state.is_quarantined(self.config.node) {
-            return self.tell_quarantine();
+            self.tell_quarantine();
+            return self.self_fence();
         }
         self.participation.has_told_quarantine = false;
         let (node, incarnation) = (self.config.node, self.config.incarnation);
@@ -255,6 +256,18 @@ impl Engine {
         self.push(Effect::Notice(self.event::<1676>(&[&by, &until]).into()));
     }
 
+    /// Stops everything on this quarantined node, and then reports that, so that its groups can move.
+    fn self_fence(&mut self) {
+        let node = self.config.node;
+        if self.executor.is_active() {
+            let mut calls = Vec::new();
+            self.executor.end_all(&mut calls);
+            calls.into_iter().for_each(|call| self.push(call));
+        } else if let Some(down_at) = self.state().awaited_fence(node) {
+            self.participation.telling = self.requests.add(Command::NodeSelfFenced { node, down_at }, None, None);
+        }
+    }
+
     /// Is a life heard that the state shows as a member? If not, there was no cluster a moment ago.
     fn finds_a_member(&self, state: &ClusterState) -> bool {
         let others = self.reachable();
@@ -286,9 +299,14 @@ impl Engine {
     }
 
     /// When a monitor's lease expires.
+    ///
+    /// A new lease of the node does not renew a period of isolation until the node has rejoined: if the service froze or
+    /// crashed before that, the others would still be counting the old period.
     #[must_use]
     pub fn lease_of(&self, monitor: MonitorKey) -> Option<Time> {
-        Some(self.runs_until()? + self.isolation_period(monitor))
+        let period = self.isolation_period(monitor);
+        let isolated_since = self.participation.lapsed_at().filter(|_| period.0 > 0);
+        Some(isolated_since.or(self.runs_until())? + period)
     }
 
     /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource has its own monitor, which
@@ -322,7 +340,9 @@ impl Engine {
 
     fn leave(&mut self) {
         let (node, incarnation) = (self.config.node, self.config.incarnation);
-        let is_told = |n: &Node| n.incarnation == incarnation && n.leaving;
+        // A node that was away reads the log to its end first: the shutdown may be long over.
+        let is_current = |n: &Node| self.participation.has_caught_up || n.state != NodeState::Down || !n.fenced;
+        let is_told = |n: &Node| n.incarnation == incarnation && n.leaving && is_current(n);
         if self.participation.leaving == Leaving::No && self.state().nodes.get(&node).is_some_and(is_told) {
             // The cluster stops as a whole.
             self.participation.leaving = Leaving::Asked;
@@ -352,9 +372,15 @@ impl Engine {
                     && !owns_active
                     && !self.executor.is_active()
                     && !self.waits_for_vote()
-                    && let Some(sequence) = self.requests.add(Command::NodeLeft { node, incarnation }, None, None)
                 {
-                    self.participation.leaving = Leaving::Telling(sequence);
+                    if self.is_evicted_with_vote() {
+                        // Then it is evicted only if the others have quorum without it, and declare it down.
+                        self.finish_leaving();
+                    } else if let Some(sequence) =
+                        self.requests.add(Command::NodeLeft { node, incarnation }, None, None)
+                    {
+                        self.participation.leaving = Leaving::Telling(sequence);
+                    }
                 }
             }
             Leaving::Telling(sequence) => {
@@ -369,6 +395,9 @@ impl Engine {
     /// does not wait for ever: a vote that cannot be taken is lost with the node, as with a crash.
     fn waits_for_vote(&mut self) -> bool {
         let until = *self.participation.vote_until.get_or_insert(self.now + Millis(self.detection().0 * 2));
+        if self.is_evicted_with_vote() {
+            return self.now < until;
+        }
         let others = self.state().up_nodes().iter().any(|n| *n != self.config.node);
         let has_vote = self.replica.voters().voters.contains(&self.config.voter);
         let is_sole = !self.state().config.dynamic_quorum || !others;
@@ -382,6 +411,12 @@ impl Engine {
         let is_handed_over =
             self.witness_host().is_some_and(|(host, _)| host != self.config.node && Some(host) == agreed);
         !is_handed_over && self.now < until
+    }
+
+    /// An evicted node never returns, so its vote has to go first, with dynamic quorum or without.
+    fn is_evicted_with_vote(&self) -> bool {
+        self.state().later.evicting.contains(&self.config.node)
+            && self.replica.voters().voters.contains(&self.config.voter)
     }
 
     fn finish_leaving(&mut self) {

@@ -4,6 +4,9 @@
 //! configured votes, the membership and the witness, and proposes one change: a newcomer becomes a learner, a learner
 //! that has caught up gets its vote, a vote is revoked, a store that is gone is removed. While quorum is forced, only
 //! the node that forced it votes.
+//!
+//! A vote moves only when a majority of the voters after the change has just responded. The membership is not enough for
+//! that: a node that crashed counts as up for a whole detection time.
 
 use clusreg::VecSet;
 
@@ -40,8 +43,12 @@ impl Engine {
         let moves_a_vote = |change: VoterChange| {
             matches!(change, VoterChange::Promote(_)) || present.voters.contains(&change.subject())
         };
-        let must_wait = change.is_some_and(moves_a_vote)
+        let moving = change.filter(|change| moves_a_vote(*change));
+        let since = self.duties.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
+        self.duties.vote_change = moving.map(|change| (change, since.unwrap_or(state.0)));
+        let must_wait = moving.is_some()
             && (self.is_cluster_stopping()
+                || !self.has_majority_after_vote_change()
                 || !self.are_votes_known()
                 || self.is_link_suspected()
                 || self.is_pruned(self.config.node));
@@ -62,6 +69,18 @@ impl Engine {
             let text = format!("Proposed to {what} {}.", self.state().voter_name(voter));
             self.note(Level::Debug, Component::Quorum, text);
         }
+    }
+
+    /// Has a majority of the voters after the wanted change stored the log as it was when that became due, and responded
+    /// within half a detection time?
+    fn has_majority_after_vote_change(&self) -> bool {
+        let Some(((change, since), leading)) = self.duties.vote_change.zip(self.leading()) else { return false };
+        let Ok(Voters { voters, .. }) = change.applied_to(leading.voters()) else { return false };
+        let has_responded = |voter: &&VoterId| {
+            leading.matched(**voter).is_some_and(|matched| matched >= since)
+                && self.voter_acked(**voter).is_some_and(|at| self.now.since(at).0 < self.detection().0 / 2)
+        };
+        voters.iter().filter(has_responded).count() > voters.len() / 2
     }
 
     /// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins still gets the log.
@@ -99,7 +118,17 @@ impl Engine {
         let strangers: Vec<VoterId> = present.voters.iter().filter(|v| !belongs(v)).copied().collect();
         let present_votes = votes_of(state, present);
         let wanted = target(state, &present_votes, &up, healthy);
-        let change = next_change(&present_votes, &wanted, &up, healthy);
+        // A node that is stopping still takes part in the change.
+        let is_stopping = |node: &&Node| node.state == NodeState::Up && node.leaving;
+        let mut running = up.clone();
+        running.extend(state.nodes.values().filter(is_stopping).map(|node| node.id));
+        let change = match next_change(&present_votes, &wanted, &running, healthy) {
+            // Among running nodes, one that is stopping loses its vote first.
+            Some(Change::Take(Voter::Node(id))) if up.contains(&id) => {
+                next_change(&present_votes, &wanted, &up, healthy)
+            }
+            change => change,
+        };
         // A stranger with a vote is absent, or about to be: taking its vote comes first, unless it is the only one.
         if let Some(stranger) = strangers.first().filter(|_| present.voters.len() > 1) {
             return Some(VoterChange::Remove(*stranger));
@@ -137,7 +166,7 @@ fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: b
     let configured = state.votes();
     let mut wanted = present.clone();
     for (id, vote) in &mut wanted.nodes {
-        vote.weight = configured.nodes.get(id).is_some_and(|v| v.weight);
+        vote.weight = configured.nodes.get(id).is_some_and(|v| v.weight) && !state.later.evicting.contains(id);
     }
     if let Some(node) = state.quorum.forced_by {
         for (id, vote) in &mut wanted.nodes {
@@ -183,7 +212,7 @@ fn target(state: &ClusterState, present: &Votes, up: &VecSet<NodeId>, healthy: b
 /// The votes on the way from one witness to another quorum: those of the nodes alone, whatever comes after. `None`: no node
 /// that is up could vote.
 fn without_witness(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> Option<Votes> {
-    let weighs = |n: &crate::state::Node| n.config.weight == 1;
+    let weighs = |n: &Node| n.config.weight == 1 && !state.later.evicting.contains(&n.id);
     let has_weights = state.nodes.values().any(weighs);
     let mut next = Votes { witness: None, ..votes.clone() };
     for (id, vote) in &mut next.nodes {

@@ -234,10 +234,10 @@ fn never_two_clusters_when_nodes_return() {
     check(2, Nodes, 1);
     check(2, Disk, 1);
     check(3, Nodes, 10);
-    check(3, Disk, 100);
-    check(3, Share, 100);
+    check(3, Disk, 50);
+    check(3, Share, 50);
     check(4, Nodes, 400);
-    check(4, Disk, 30_000);
+    check(4, Disk, 10_000);
     check(5, Nodes, 50_000);
 }
 

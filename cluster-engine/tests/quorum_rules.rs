@@ -210,13 +210,14 @@ fn votes_change_one_at_a_time() {
     check(&n("2"), &n("1"), "1 2", false, "+1 -2");
     check(&d("1 2 W"), &d("1"), "1", true, "-2 -W");
     check(&d("1 2 W"), &d("2"), "1 2", false, "-W -1");
-    check(&d("1 2 3"), &d("1 2 W"), "1 2", true, "-3 +W");
+    // With a witness there are never fewer than three votes, not even on the way.
+    check(&d("1 2 3"), &d("1 2 W"), "1 2", true, "+W -3");
     check(&n("1"), &n("1 2 3"), "1", false, "+2 +3");
     // To another model.
     check(&n("1 2 3 4"), &configured(DiskOnly, 4, "", true, None), "1 2 3 4", true, "+W -1 -2 -3 -4");
     check(&configured(DiskOnly, 4, "", true, None), &n("2 3 4"), "1 2 3 4", true, "+2 +3 +4 -W");
     check(&d("1 2 3 4 W"), &votes(Share, 4, "1 2 3 4 W"), "1 2 3 4", true, "-W +S");
-    check(&configured(DiskOnly, 2, "", true, None), &votes(Share, 2, "1 2 W"), "1 2", true, "+1 -W +2 +S");
+    check(&configured(DiskOnly, 2, "", true, None), &votes(Share, 2, "1 2 W"), "1 2", true, "+1 +2 -W +S");
     // Somebody new, somebody evicted.
     check(&votes(Nodes, 2, "1 2"), &n("1 2 3"), "1 2 3", false, "+3");
     check(&n("1 2 3"), &votes(Nodes, 2, "2"), "1 2", false, "-3 -1");

@@ -408,10 +408,11 @@ impl World {
         }
     }
 
-    /// A node that is awake, in quorum if there is one.
+    /// A node that is awake and has not been evicted, in quorum if there is one.
     #[must_use]
     pub fn spokesman(&self) -> Option<NodeId> {
-        let awake = || self.machines.values().filter(|m| m.is_awake());
+        let is_evicted = |m: &Machine| self.state_of(m.id).is_some_and(|state| !state.nodes.contains_key(&m.id));
+        let awake = || self.machines.values().filter(|m| m.is_awake() && !is_evicted(m));
         let is_quorate = |m: &&Machine| m.engine.as_ref().is_some_and(|e| e.is_quorate(m.clock(self.now)));
         awake().find(|m| is_quorate(m)).or_else(|| awake().next()).map(|m| m.id)
     }

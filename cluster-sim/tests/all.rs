@@ -11,6 +11,7 @@ mod panics;
 mod partial_partitions;
 mod quorum_change;
 mod reads;
+mod rejoin;
 mod reports;
 mod reservation;
 mod sabotage;

@@ -222,7 +222,7 @@ fn what_is_fenced_has_stopped_with_two_to_four_nodes_and_a_witness() {
 fn every_rule_is_needed() {
     use Omitted::{Continuity, Freshness, Majority, ProofAfterLearning, Reports, VotesKnown};
     for omitted in [Majority, Continuity, Reports, Freshness, VotesKnown, ProofAfterLearning] {
-        for nodes in 2..=3 {
+        for nodes in 2..=4 {
             let checker = Cluster { voters: nodes + 1, omitted }.checker().finish_when(HasDiscoveries::AnyFailures);
             let violation = checker.spawn_bfs().join().discovery(SAFETY).map(stateright::Path::into_actions);
             println!("{nodes} nodes without {omitted:?}: {violation:?}");

@@ -88,3 +88,13 @@ fn the_disk_that_alone_votes_is_replaced_and_everybody_dies() {
         until(&mut world, "the second disk is hosted", |w| is_second(w, second));
     }
 }
+
+/// The only running service has a log in which both disks still belong to the core group.
+#[test]
+fn a_former_witness_on_another_node_is_not_taken_for_a_group_that_runs_twice() {
+    let report = cluster_sim::scenario::run(
+        "nodes 3\ndisk Q\ndisk P\nquorum node and disk Q\nbegin\nkill n3\nafter 3s\nquorum node and disk P\nafter 1s\n\
+         move \"Cluster Group\" to n2\nafter 2s\nkill n1 n2\nstart n3\nafter 1s\n",
+    );
+    assert_eq!(report.failures, []);
+}

@@ -105,6 +105,12 @@ fn seeds_that_failed_once_pass() {
         (Kind::Any, 52, "the disk that alone voted was given up, and everybody died before the nodes had votes"),
         (Kind::Forcing, 103, "restarts of two lines of descent were counted together"),
         (Kind::Reading, 2721, "a service that lost its lease and was stopped then waited for ever for what had ended"),
+        (Kind::Administering, 2057, "a quarantined node that was heard again was never fenced"),
+        (
+            Kind::Splitting,
+            100_625,
+            "a node that had missed a change of votes defended the device without hosting the witness",
+        ),
         (Kind::Reading, 340, "a leader that stepped down within its term forgot that it had acknowledged itself"),
     ] {
         let (outcome, _) = storm::run(Settings::of(seed, kind), Sabotage::default(), false);

@@ -1,27 +1,64 @@
-//! A node dies at each millisecond of a change of votes. Once both run again, the cluster must form.
+//! Each node dies at each millisecond of a change of votes. Once all run again, the cluster must form.
+
+use std::collections::BTreeSet;
 
 use cluster_sim::scenario;
 
-/// Longer than any change of votes takes on a quiet network, ms.
-const WINDOW: u64 = 30;
+/// A vote changes by one log entry, which takes 3 ms from its proposal to its commit on a quiet network. The sweep covers this
+/// many milliseconds before and after each commit.
+const WINDOW_MS: u64 = 6;
 
-fn sweep(witness: &str) {
-    let changes = [
-        "set NodeWeight 0 of n1",
-        "set NodeWeight 0 of n2",
-        "quorum node majority from n1",
-        "quorum node majority from n2",
-        "kill n2\nafter 952ms\nstart n2",
-    ];
+/// A change of votes, and the node that is down after it.
+type Change = (String, Option<String>);
+
+fn changes(nodes: usize, witness: Option<&str>) -> Vec<Change> {
+    let mut changes = Vec::new();
+    // n1 hosts the witness and leads; the last node does neither.
+    for node in ["n1".to_owned(), format!("n{nodes}")] {
+        changes.push((format!("set NodeWeight 0 of {node}"), None));
+        // The witness has a vote only beside an even number of nodes.
+        if witness.is_some() && nodes.is_multiple_of(2) {
+            changes.push((format!("quorum node majority from {node}"), None));
+        }
+        // With two nodes and a witness no vote follows the membership.
+        if nodes > 2 {
+            changes.push((format!("kill {node}"), Some(node.clone())));
+            changes.push((format!("stop {node}"), Some(node.clone())));
+            changes.push((format!("kill {node}\nuntil settled\nstart {node}"), None));
+        }
+    }
+    changes
+}
+
+/// The milliseconds around the commits that change a vote, counted from the last line of `script`.
+fn moments(script: &str) -> BTreeSet<u64> {
+    let report = scenario::run(&format!("{script}\nuntil settled\n"));
+    assert!(report.failures.is_empty(), "{script}\n{:?}", report.failures);
+    let time = |line: &str| line.split(' ').next()?.replace(['+', '.'], "").parse::<u64>().ok();
+    let lines = &report.log;
+    let last_step = lines.iter().rposition(|line| line.contains(" > ")).expect("the log shows the steps");
+    let began = time(&lines[last_step]).expect("a line begins with its time");
+    let commits =
+        lines[last_step..].iter().filter(|line| line.contains("votes in force")).filter_map(|line| time(line));
+    commits.flat_map(|at| (at - began).saturating_sub(WINDOW_MS)..=at - began + WINDOW_MS).collect()
+}
+
+fn sweep(nodes: usize, witness: Option<&str>) {
+    let quorum = witness.map(|kind| format!("{kind} W\nquorum node and {kind} W\n")).unwrap_or_default();
     let mut failures = Vec::new();
-    for (change, victim) in changes.iter().flat_map(|change| ["n1", "n2"].map(|victim| (change, victim))) {
-        for ms in 0..WINDOW {
-            let script = format!(
-                "nodes 2\n{witness} W\nquorum node and {witness} W\nbegin\n{change}\nafter {ms}ms\nkill {victim}\nafter 8s\n\
-                 start {victim}\nuntil settled within 60s\nwrite at {victim}\nexpect acknowledged\n"
-            );
-            let report = scenario::run(&script);
-            failures.extend(report.failures.first().map(|failure| format!("{script}{failure}\n")));
+    for (change, down) in changes(nodes, witness) {
+        let script = format!("nodes {nodes}\n{quorum}begin\n{change}");
+        let moments = moments(&script);
+        assert!(!moments.is_empty(), "no vote changes:\n{script}");
+        for victim in (1..=nodes).map(|n| format!("n{n}")).filter(|victim| Some(victim) != down.as_ref()) {
+            for ms in &moments {
+                let script = format!(
+                    "{script}\nafter {ms}ms\nkill {victim}\nafter 8s\nstart {victim} {}\nuntil settled within 60s\n\
+                     write at {victim}\nexpect acknowledged\n",
+                    down.as_deref().unwrap_or_default()
+                );
+                failures.extend(scenario::run(&script).failures.first().map(|failure| format!("{script}{failure}\n")));
+            }
         }
     }
     assert!(failures.is_empty(), "{} failures, the first:\n{}", failures.len(), failures[0]);
@@ -29,10 +66,45 @@ fn sweep(witness: &str) {
 
 #[test]
 fn two_nodes_and_a_share_form_again() {
-    sweep("share");
+    sweep(2, Some("share"));
 }
 
 #[test]
 fn two_nodes_and_a_disk_form_again() {
-    sweep("disk");
+    sweep(2, Some("disk"));
+}
+
+#[test]
+fn three_nodes_form_again() {
+    sweep(3, None);
+}
+
+#[test]
+fn three_nodes_and_a_share_form_again() {
+    sweep(3, Some("share"));
+}
+
+#[test]
+fn four_nodes_and_a_disk_form_again() {
+    sweep(4, Some("disk"));
+}
+
+#[test]
+fn five_nodes_form_again() {
+    sweep(5, None);
+}
+
+/// No vote changes here. The node returns at the moment at which it is declared down.
+#[test]
+fn two_nodes_form_again_when_one_dies_while_the_other_returns() {
+    for (witness, victim) in [("share", "n1"), ("share", "n2"), ("disk", "n1"), ("disk", "n2")] {
+        for ms in 0..30 {
+            let script = format!(
+                "nodes 2\n{witness} W\nquorum node and {witness} W\nbegin\nkill n2\nafter 952ms\nstart n2\nafter {ms}ms\n\
+                 kill {victim}\nafter 8s\nstart {victim}\nuntil settled within 60s\nwrite at {victim}\nexpect acknowledged\n"
+            );
+            let failures = scenario::run(&script).failures;
+            assert!(failures.is_empty(), "{script}{failures:?}");
+        }
+    }
 }

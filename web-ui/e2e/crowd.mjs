@@ -2,11 +2,14 @@
  * Many of everything: 64 nodes, 1,000 groups and 100 events a second, from a server that makes them up. A rack is cut off meanwhile.
  * Exits with 1 if the page has an error or a wrong picture, and prints its frame rate and heap for the benchmark.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { browserPath, openPage } from './browser.mjs';
 import { servePage } from './static-server.mjs';
 
 const [NODES, GROUPS, EVENTS] = [64, 1000, 100];
 const SECONDS = 12;
+/** Only a page that hangs takes this long to work off the events, in milliseconds. */
+const CATCH_UP_LIMIT_MS = 300_000;
 
 const node = (i) => `n${1 + (i % NODES)}`;
 const isCut = (i) => i % NODES >= 40 && i % NODES < 48;
@@ -122,25 +125,24 @@ const events = setInterval(() => {
   tell('snapshot', snapshot());
 }, 100);
 /** A rack is cut off; its groups come back elsewhere one after the other. */
-setTimeout(() => {
+const failedOver = (async () => {
+  await sleep(3000);
   isDown = true;
   for (let i = 40; i < 48; i++)
     tell('notice', {
       ...notice({ Kind: 'Node', Name: node(i) }, { What: 'Member', From: null, To: 'Down' }, `${node(i)} was removed`),
       EventId: 1135,
     });
-  const waiting = owners.flatMap((_, i) => (isCut(i) ? [i] : []));
-  const moves = setInterval(() => {
-    const i = waiting.shift();
-    if (i === undefined) return clearInterval(moves);
+  for (const i of [...owners.keys()].filter(isCut)) {
+    await sleep(25);
     const to = node((i * 7) % 40);
     tell(
       'notice',
       notice({ Kind: 'Group', Name: `SQL ${i}` }, { What: 'Owner', From: owners[i], To: to }, `SQL ${i} moved`),
     );
     owners[i] = to;
-  }, 25);
-}, 3000);
+  }
+})();
 
 const frames = await page.evaluate(
   (ms) =>
@@ -155,13 +157,17 @@ const frames = await page.evaluate(
     }),
   SECONDS * 1000,
 );
+// On a busy machine the page lags behind the stream, so its picture is judged when it has reached the last event.
+clearInterval(events);
+await failedOver;
+tell('snapshot', { ...snapshot(), Cluster: { ...snapshot().Cluster, Name: 'Hall C, at the end' } });
+await page.getByText('Hall C, at the end').first().waitFor({ timeout: CATCH_UP_LIMIT_MS });
 const session = await page.context().newCDPSession(page);
 await session.send('HeapProfiler.collectGarbage');
 const heap = (await session.send('Runtime.getHeapUsage')).usedSize / 1e6;
 const cut = Number(await page.locator('[data-testid="matrix"]').getAttribute('data-cut'));
 if (cut !== 8 * (NODES - 8)) problems.push(`the matrix shows ${cut} links as cut`);
 if (process.env.WOLFDEN_PICTURES) await page.screenshot({ path: `${process.env.WOLFDEN_PICTURES}/many.png` });
-clearInterval(events);
 await browser.close();
 server.closeAllConnections();
 server.close();

@@ -149,7 +149,8 @@ pub enum Change {
 /// add up to n + 2. The order lets the voters present complete the change. Define the margin as votes present minus
 /// votes absent; a majority is present while it is above 0. Removing an absent vote or granting a present one raises it
 /// by one; the other two changes lower it by one. Increases come first, so the margin never falls below both its
-/// initial and final values.
+/// initial and final values. Where the witness is to vote, grants also come before a removal that would leave fewer than
+/// three votes.
 ///
 /// There is one exception: a witness has to lose its vote before another kind of witness can get one. To replace it when
 /// the margin is 1 and it is present itself, wait until another voter is back.
@@ -166,9 +167,11 @@ pub fn next_change(from: &Votes, to: &Votes, up: &VecSet<NodeId>, witness_health
     };
     let taken = || before.difference(&after).copied();
     let given = || after.difference(&before).copied();
-    let mut steps = taken()
-        .filter(|v| !is_present(v))
-        .map(Change::Take)
+    let is_at_minimum = to.witness_has_vote() && before.len() <= MIN_VOTES_WITH_WITNESS;
+    let mut steps = given()
+        .filter(|v| is_at_minimum && is_present(v))
+        .map(Change::Give)
+        .chain(taken().filter(|v| !is_present(v)).map(Change::Take))
         .chain(taken().filter(|v| is_present(v) && is_replaced(v)).map(Change::Take))
         .chain(given().filter(is_present).map(Change::Give))
         .chain(taken().filter(|v| is_present(v) && !is_replaced(v)).map(Change::Take))

@@ -103,7 +103,15 @@ impl ClusterState {
 
     /// A node has started: groups that waited for it go there, as far as nothing of them can run elsewhere.
     pub(super) fn groups_go_home(&mut self, effects: &mut Effects) {
-        let waiting: Vec<Guid> = self.later.cold.waiting.iter().copied().collect();
+        // Nor does a group wait for its last owner when a node that it prefers is there.
+        let waits_for_another = |group: &&Group| {
+            self.waits_for_owner(group)
+                && !self.homes(group).contains(&group.owner)
+                && !self.later.cold.kept.contains(&group.id)
+                && self.resources_of(group.id).any(|r| self.is_wanted(r))
+        };
+        let mut waiting = self.later.cold.waiting.clone();
+        waiting.extend(self.groups.values().filter(waits_for_another).map(|group| group.id));
         for id in waiting {
             let Some(group) = self.groups.get(&id) else { continue };
             let is_there =

@@ -187,6 +187,8 @@ pub enum Command {
     UpdateLevel { perform: bool },
     /// Nothing runs any more under the timeouts that were shortened up to this log index.
     ForgetFormerTimeouts { index: u64 },
+    /// A quarantined node, down since log index `down_at`, reports that it runs nothing, not even isolated groups.
+    NodeSelfFenced { node: NodeId, down_at: u64 },
 }
 
 /// The circumstances of a [`Command::NodeDown`].

@@ -241,6 +241,7 @@ impl ClusterState {
             }
         }
         self.place_orphans(effects);
+        self.leave_paused_nodes(effects);
         Ok(Answer::Done)
     }
 }

@@ -1,7 +1,7 @@
 //! Eviction: removes a node and every reference to it (reference 02.8).
 //!
-//! A running node stops first: its groups move away, its service leaves, and then it is evicted. So eviction is refused
-//! while a group has nowhere to go.
+//! A running node stops first: its groups move away, its vote is taken, its service leaves, and then it is evicted. So
+//! eviction is refused while a group has nowhere to go, or no other node may vote.
 
 use clusreg::Batch;
 
@@ -28,6 +28,10 @@ impl ClusterState {
                 code::ERROR_CLUSTER_NODE_NOT_READY,
                 format!("Node '{name}' went down a moment ago and is not fenced yet. Try again in a second."),
             ));
+        }
+        if !self.has_other_voter(id) {
+            let text = format!("No node would have a vote; give another one NodeWeight 1 before '{name}' is evicted.");
+            return Err(Refusal::new(code::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
         }
         let (is_up, incarnation) = (node.state == NodeState::Up, node.incarnation);
         // Groups that wait for it to come back go to others now.

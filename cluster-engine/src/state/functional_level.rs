@@ -37,7 +37,7 @@ pub struct Release {
 }
 
 /// Every level, in order. The first has the number of Windows Server 2019, which is emulated.
-pub const LEVELS: &[Release] = &[Release { level: FunctionalLevel(3), program: "0.1.0", commands: 66 }];
+pub const LEVELS: &[Release] = &[Release { level: FunctionalLevel(3), program: "0.1.0", commands: 67 }];
 
 impl FunctionalLevel {
     /// The level of a cluster that has never raised it.

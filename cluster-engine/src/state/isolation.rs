@@ -120,6 +120,7 @@ impl ClusterState {
             self.node_starts(id, incarnation, &address, running, effects)?;
         } else {
             self.lose_groups_of(id, running, effects);
+            self.leave_paused_nodes(effects);
         }
         let stayed = self.groups.values().filter(|g| self.resources_of(g.id).any(|r| running.contains(&r.id)));
         let names: Vec<String> = stayed.map(|g| format!("'{}'", g.config.name)).collect();

@@ -303,6 +303,7 @@ impl ClusterState {
         let text = format!("Node '{name}' had lost contact and stopped its resources; they are started again.");
         effects.node(Level::Warning, Component::Rgp, &name, text);
         self.lose_groups_of(id, &[], effects);
+        self.leave_paused_nodes(effects);
         Ok(Answer::Done)
     }
 

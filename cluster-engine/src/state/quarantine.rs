@@ -2,10 +2,13 @@
 //!
 //! `QuarantineThreshold` ungraceful departures within an hour trigger it. It lasts for `QuarantineDuration` or until
 //! cleared. At most a quarter of the nodes are quarantined; of two or three nodes, one.
+//!
+//! The leader never fences a node that it still hears, and a quarantined node cannot rejoin. So such a node stops whatever it
+//! runs and reports that, and its groups move.
 
 use super::command::Answer;
 use super::effects::Effects;
-use super::objects::ClusterState;
+use super::objects::{ClusterState, NodeState};
 use crate::NodeId;
 use crate::Refusal;
 use crate::{Component, Level};
@@ -52,6 +55,30 @@ impl ClusterState {
     #[must_use]
     pub fn is_quarantined(&self, id: NodeId) -> bool {
         self.nodes.get(&id).is_some_and(|n| n.quarantined_until.is_some())
+    }
+
+    /// The log index at which a node went down, if its groups still wait for it to be fenced or for its isolation to end.
+    pub(crate) fn awaited_fence(&self, id: NodeId) -> Option<u64> {
+        let node = self.nodes.get(&id).filter(|node| node.state == NodeState::Down)?;
+        (!node.fenced || self.later.isolated.contains_key(&id)).then_some(node.down_at)
+    }
+
+    /// A node starts nothing before it has rejoined, so its report holds for as long as `down_at` is unchanged.
+    pub(super) fn node_self_fenced(
+        &mut self,
+        id: NodeId,
+        down_at: u64,
+        effects: &mut Effects,
+    ) -> Result<Answer, Refusal> {
+        if self.awaited_fence(id) != Some(down_at) {
+            return Ok(Answer::Done);
+        }
+        self.leave_isolation(id, effects);
+        let Some(node) = self.nodes.get_mut(&id) else { return Ok(Answer::Done) };
+        // Fencing it again moves the groups that were isolated.
+        node.fenced = false;
+        let incarnation = node.incarnation;
+        self.node_fenced(id, incarnation, down_at, effects)
     }
 
     /// For how long a node is still in quarantine, in words.

@@ -316,6 +316,12 @@ impl ClusterState {
         Err(Refusal::new(code, text).fact("Resource", name))
     }
 
+    /// Is anybody but this node configured to vote, and not being evicted?
+    pub(super) fn has_other_voter(&self, id: NodeId) -> bool {
+        let stays = |other: NodeId| other != id && !self.later.evicting.contains(&other);
+        !self.quorum.model.has_node_votes() || self.nodes.values().any(|n| stays(n.id) && n.config.weight == 1)
+    }
+
     /// Refuses to take the last NodeWeight of a model in which nodes vote (5954).
     pub(super) fn refuse_last_vote(
         &self,
@@ -326,8 +332,7 @@ impl ClusterState {
         let takes = values.iter().any(|(name, value)| {
             cluster_api::names::same(name, "NodeWeight") && value.as_ref().and_then(Value::as_dword) == Some(0)
         });
-        let others = self.nodes.values().any(|n| n.id != *id && n.config.weight == 1);
-        if takes && !others && self.quorum.model.has_node_votes() {
+        if takes && !self.has_other_voter(*id) {
             let text = format!(
                 "No node would have a vote; give another one NodeWeight 1 before '{}' loses it.",
                 self.node_name(*id)

@@ -40,7 +40,7 @@ impl ClusterState {
             return if is_up { Answer::Pending } else { Answer::Done };
         }
         self.whole.stopping = true;
-        // Every life that is known now is to end, also one that is cut off and hears of it later.
+        // Every life that is known now is to end, also one that is cut off and hears of it before the cluster has stopped.
         for node in self.nodes.choose_mut(|n| n.incarnation != 0) {
             node.leaving = true;
             self.later.leaving_until.insert(node.id, effects.at + self.config.shutdown_timeout);
@@ -85,6 +85,10 @@ impl ClusterState {
         self.whole.stopping = false;
         self.whole.until = None;
         self.later.leaving_until.clear();
+        // A node that has been cut off until now hears of the shutdown only when the cluster starts again, and should join then.
+        for node in self.nodes.choose_mut(|n| n.state == NodeState::Down && n.leaving) {
+            node.leaving = false;
+        }
         for node in self.nodes.choose_mut(|n| n.state == NodeState::Up) {
             node.state = NodeState::Down;
             // Its service ends a moment later.

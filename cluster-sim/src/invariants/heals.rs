@@ -3,28 +3,41 @@
 use std::fmt::Write as _;
 
 use cluster_engine::state::limits::CLOCKS_DIFFER;
-use cluster_engine::state::{ClusterState, GroupState, NodeState, Resource, ResourceState};
-use cluster_engine::{NodeId, Time};
+use cluster_engine::state::{ClusterState, Group, GroupState, NodeState, Resource, ResourceState};
+use cluster_engine::{Millis, Time};
 
 use crate::world::World;
+
+/// A call that hangs has certainly ended within the liveness phase if its PendingTimeout is at most this.
+const SHORT_PENDING_TIMEOUT: Millis = Millis(10_000);
 
 /// Describes what has not settled; empty if everything has.
 #[must_use]
 pub fn unsettled(world: &World) -> String {
     let mut what = unsettled_nodes(world);
     let Some(newest) = world.newest_state() else { return what };
-    for group in newest.groups.values().filter(|g| g.moving.is_some()) {
-        let _ = write!(what, "group {} is moving; ", group.config.name);
-    }
-    for resource in newest.resources.values() {
-        unsettled_resource(world, newest, resource, &mut what);
+    newest.groups.values().for_each(|group| unsettled_group(world, newest, group, &mut what));
+    for resource in newest.resources.values().filter(|resource| is_waiting(newest, resource)) {
+        let _ = write!(what, "{} is {}; ", resource.config.name, resource.state.name());
     }
     what
 }
 
-/// The same for the membership alone, whatever the groups are configured to do.
+/// What must settle whatever an administrator has configured. Resources may wait to be started, since delays, dependencies
+/// between groups and affinity rules can make them wait for ever. A call with a long PendingTimeout may go on.
 #[must_use]
-pub fn unsettled_nodes(world: &World) -> String {
+pub fn unsettled_under_any_policy(world: &World) -> String {
+    let mut what = unsettled_nodes(world);
+    let Some(newest) = world.newest_state() else { return what };
+    let may_hang = |resource: &Resource| {
+        resource.state.has_call() && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT)
+    };
+    let groups = newest.groups.values().filter(|group| !newest.resources_of(group.id).any(may_hang));
+    groups.for_each(|group| unsettled_group(world, newest, group, &mut what));
+    what
+}
+
+fn unsettled_nodes(world: &World) -> String {
     let mut what = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };
     for machine in world.machines.values().filter(|machine| newest.nodes.contains_key(&machine.id)) {
@@ -52,36 +65,32 @@ pub fn unsettled_nodes(world: &World) -> String {
     what
 }
 
-fn unsettled_resource(world: &World, newest: &ClusterState, resource: &Resource, what: &mut String) {
+/// No move or call is under way, and exactly what is shown as online runs.
+fn unsettled_group(world: &World, newest: &ClusterState, group: &Group, what: &mut String) {
+    if group.moving.is_some() {
+        let _ = write!(what, "group {} is moving; ", group.config.name);
+    }
+    for resource in newest.resources_of(group.id) {
+        let name = &resource.config.name;
+        if resource.state.has_call() || resource.state == ResourceState::WaitingToGoOffline {
+            let _ = write!(what, "{name} is {}; ", resource.state.name());
+        }
+        let host = world.machines.values().find(|m| m.instances.get(&resource.id).is_some_and(|i| i.runs));
+        let host = host.map(|m| m.id);
+        if host != (resource.state == ResourceState::Online).then_some(group.owner) {
+            let _ = write!(what, "{name} is shown as {} but runs on {host:?}; ", resource.state.name());
+        }
+    }
+}
+
+/// Has it yet to be started?
+fn is_waiting(newest: &ClusterState, resource: &Resource) -> bool {
     let group = newest.groups.get(&resource.group);
     let on_paused = group.and_then(|g| newest.nodes.get(&g.owner)).is_some_and(|n| n.paused);
-    let name = &resource.config.name;
-    let at_rest = match resource.state {
-        ResourceState::Online | ResourceState::Offline | ResourceState::Failed => true,
-        // Waits for its provider, which failed for good, or for the node, which is paused.
-        ResourceState::WaitingToComeOnline => on_paused,
-        ResourceState::OnlineCallIssued
-        | ResourceState::OnlinePending
-        | ResourceState::WaitingToGoOffline
-        | ResourceState::OfflineCallIssued
-        | ResourceState::OfflinePending
-        | ResourceState::Terminating
-        | ResourceState::DelayRestartingResource => false,
-    };
     let group_failed = group.is_some_and(|g| newest.group_state(g.id) == GroupState::Failed);
-    let wanted = newest.is_wanted(resource) && !on_paused && !group_failed;
-    let runs = resource.state == ResourceState::Online;
-    let chain_is_wanted = resource
-        .config
-        .dependencies
-        .providers()
-        .all(|p| newest.resources.get(&p).is_some_and(|p| p.state == ResourceState::Online));
-    if !at_rest || (wanted && chain_is_wanted && !runs) {
-        let _ = write!(what, "{name} is {}; ", resource.state.name());
-    }
-    let host = world.machines.values().find(|m| m.instances.get(&resource.id).is_some_and(|i| i.runs));
-    let host = host.map(|m| m.id);
-    if host != runs.then(|| group.map_or(NodeId(0), |g| g.owner)) {
-        let _ = write!(what, "{name} is shown as {} but runs on {host:?}; ", resource.state.name());
-    }
+    let is_online = |id| newest.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
+    let can_start = !on_paused && !group_failed && resource.config.dependencies.providers().all(is_online);
+    resource.state == ResourceState::DelayRestartingResource
+        || resource.state == ResourceState::WaitingToComeOnline && !on_paused
+        || newest.is_wanted(resource) && can_start && !is_online(resource.id)
 }

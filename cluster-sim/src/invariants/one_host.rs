@@ -1,7 +1,8 @@
 //! `one_host`: no resource runs on two machines, and no two resources of a group run on different machines.
 
-use clusreg::VecMap;
-use cluster_engine::{Guid, Millis, NodeId, Time};
+use clusreg::{SharedMap, VecMap};
+use cluster_engine::state::Resource;
+use cluster_engine::{Guid, Lineage, Millis, NodeId, Time};
 
 use super::{Broken, Look};
 use crate::world::facts::Fact;
@@ -18,18 +19,23 @@ pub struct OneHost {
     next_whole_look: Time,
     /// There were more than [`FEW`] resources at the last check.
     has_many: bool,
+    /// The resources of the newest state so far, with its log position. The services that run now may all have older ones.
+    newest: ((Lineage, u64), SharedMap<Guid, Resource>),
 }
 
 impl OneHost {
     pub(super) fn check(&mut self, look: Look<'_>) -> Result<(), Broken> {
         let world = look.world;
+        let groups = world.newest_state();
+        if let Some(state) = groups.filter(|state| (state.quorum.lineage, state.applied) > self.newest.0) {
+            self.newest = ((state.quorum.lineage, state.applied), state.resources.clone());
+        }
         let is_called = |fact: &Fact| matches!(fact, Fact::Called(_));
         let can_wait = self.has_many && world.now < self.next_whole_look && !look.facts.iter().any(is_called);
         if self.looked == world.runs_changed || can_wait {
             return Ok(());
         }
         let mut hosts: VecMap<Guid, NodeId> = VecMap::new();
-        let groups = world.newest_state();
         self.has_many = world.shares_state() && groups.is_some_and(|state| state.resources.len() > FEW);
         let called = groups.filter(|_| self.has_many && world.now < self.next_whole_look).map(|state| {
             let group =
@@ -44,7 +50,7 @@ impl OneHost {
             let all = machine.instances.iter().take_while(|_| called.is_none());
             for id in some.chain(all).filter(|(_, i)| i.runs).map(|(id, _)| *id) {
                 // Resources of one group share a host; a resource that was deleted meanwhile stands for itself.
-                let group = groups.and_then(|s| s.resources.get(&id)).map_or(id, |r| r.group);
+                let group = self.newest.1.get(&id).map_or(id, |r| r.group);
                 if let Some(other) = hosts.insert(group, machine.id)
                     && other != machine.id
                 {

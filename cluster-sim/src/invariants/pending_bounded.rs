@@ -1,5 +1,7 @@
 //! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout together, as long as its
 //! node is awake and has quorum. Externally hosted resources may stay pending as long as they report progress.
+//!
+//! A node that is cut off holds its lease for up to one more grace timeout, in which it cannot commit the result of a call.
 
 use clusreg::VecMap;
 use cluster_engine::state::NodeState;
@@ -11,7 +13,7 @@ use crate::world::effects::DEADLOCK_TIMEOUT;
 /// Looks only so often.
 const EVERY: Millis = Millis(200);
 /// Time for the report to travel, to be written and to be applied, on slow wires and disks.
-const SLACK: Millis = Millis(8_000);
+const SLACK: Millis = Millis(7_000);
 
 /// Remembers which call is pending since when.
 #[derive(Debug, Default)]
@@ -46,8 +48,9 @@ impl PendingBounded {
                 self.since.insert(key, (resource.generation, since));
                 let of_type = || state.types.get(&cluster_api::names::fold(&resource.config.type_name));
                 let limit = resource.config.pending_timeout.or_else(|| of_type().map(|t| t.config.pending_timeout));
-                let limit =
-                    Millis(limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0 + state.config.detection().0);
+                let limit = Millis(
+                    limit.unwrap_or_default().0 + DEADLOCK_TIMEOUT.0 + SLACK.0 + state.longest_grace_timeout().0,
+                );
                 let waited = world.now.since(since);
                 if waited > limit {
                     let text = format!(

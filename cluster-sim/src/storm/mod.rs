@@ -450,8 +450,8 @@ impl Storm {
         // What a majority has forgotten is gone for good.
         let has_forgotten = self.world.machines.values().any(|machine| machine.put_back > 0);
         let mut may_force = has_forgotten || self.world.devices.values().any(|device| device.wiped > 0);
-        // An administrator may have configured groups never to settle.
-        let unsettled = if settings.kind == Kind::Administering { heals::unsettled_nodes } else { heals::unsettled };
+        let unsettled =
+            if settings.kind == Kind::Administering { heals::unsettled_under_any_policy } else { heals::unsettled };
         let mut scale = settings.scale();
         while self.broken.is_none() {
             scale = scale.max(self.world.newest_state().map_or(0, |state| state.longest_grace_timeout().0 / 1_000));

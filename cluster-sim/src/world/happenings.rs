@@ -278,7 +278,10 @@ impl World {
         let arbitrated: Vec<Guid> =
             machine.defences.iter().filter(|(_, d)| d.is_arbitrated).map(|(resource, _)| *resource).collect();
         machine.defences.clear();
-        machine.contests.clear();
+        let contests = std::mem::take(&mut machine.contests);
+        for (resource, contest) in contests {
+            self.abort_arbitration(node, resource, contest);
+        }
         if let Some(at) = isolated.values().min() {
             self.later(*at, Happening::Orphans { node, incarnation });
         }

@@ -298,7 +298,13 @@ impl World {
             device.record.release(defender.defence.reign);
             self.say(node, resource, "the reservation is given up.");
         }
-        for purpose in contest.map(|c| c.purposes).unwrap_or_default() {
+        if let Some(contest) = contest {
+            self.abort_arbitration(node, resource, contest);
+        }
+    }
+
+    pub(super) fn abort_arbitration(&mut self, node: NodeId, resource: Guid, contest: Contest) {
+        for purpose in contest.purposes {
             if let Purpose::Arbitrate(round) = purpose {
                 self.report_soon(node, resource, round, 1, Status::Arbitrated { code: ABORTED });
             }

@@ -197,14 +197,21 @@ fn what_is_broken_off_leaves_nothing_and_what_is_to_be_kept_is_kept() {
     assert_eq!(processes::of(&stage), [], "processes are left behind");
 }
 
-#[test]
-fn two_nodes_behave_with_real_processes_as_in_the_simulator() {
-    for name in [
-        "witness-host-stops",
-        "witness-host-dies",
-        "witness-disk-closes-a-partition-in-time",
-        "node-loss-1135-before-1177",
-    ] {
-        check_verdicts(&format!("../{name}"));
-    }
+/// Scenarios of `examples/scenarios` that show how two nodes behave.
+macro_rules! two_nodes {
+    ($($test:ident: $file:literal,)+) => {
+        $(#[test]
+        fn $test() {
+            check_verdicts(concat!("../", $file));
+        })+
+    };
+}
+
+two_nodes! {
+    two_nodes_survive_a_clean_stop_of_the_witness_host: "witness-host-stops",
+    two_nodes_survive_the_death_of_the_witness_host: "witness-host-dies",
+    two_nodes_recover_the_log_from_the_disk: "witness-disk-closes-a-partition-in-time",
+    two_nodes_log_1135_before_1177: "node-loss-1135-before-1177",
+    two_nodes_quarantine_the_one_that_drops_out: "node-quarantined-of-two",
+    two_nodes_form_again_after_dying_in_turn: "witness-share-node-returns-while-the-other-dies",
 }
