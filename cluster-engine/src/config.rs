@@ -98,8 +98,6 @@ pub struct EngineSabotage {
     pub prune_at_once: bool,
     /// A pruned node reports that it runs nothing before its resources have terminated.
     pub self_fence_while_running: bool,
-    /// The answer of a node that has given up on its leader counts as an acknowledgement.
-    pub every_answer_is_an_ack: bool,
     /// After the entry at this index, node 2 has a different cluster time, until the next entry overwrites it.
     pub diverge_at: Option<u64>,
     /// After the entry at this index, the typed configuration of every node differs from the registry.

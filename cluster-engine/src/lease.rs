@@ -95,8 +95,7 @@ impl Engine {
         };
         let grace = self.grace_beat(to);
         self.say(to, PeerBody::LinkStates(self.link_states(to)));
-        let is_ack = is_to_leader || self.config.sabotage.every_answer_is_an_ack;
-        let beat = Heartbeat { clock: self.clock(), lease_length, is_ack, grace, ..beat };
+        let beat = Heartbeat { clock: self.clock(), lease_length, is_ack: is_to_leader, grace, ..beat };
         self.say(to, PeerBody::Heartbeat(beat));
     }
 

@@ -23,8 +23,9 @@ fn no_fence() -> Sabotage {
 #[test]
 fn a_storm_shrinks_to_what_breaks_the_promise() {
     let seed = (0..200).find(|seed| {
-        let (outcome, _) = storm::run(Settings::of(*seed, Kind::Freezing), no_fence(), false);
-        outcome.broken.is_some_and(|b| b.invariant == "fenced_has_stopped")
+        let run = storm::play(Settings::of(*seed, Kind::Freezing), no_fence(), None, false);
+        // A storm that fails within its first few acts has nothing to leave out.
+        run.acts.len() >= 40 && run.outcome.broken.is_some_and(|b| b.invariant == "fenced_has_stopped")
     });
     let settings = Settings::of(seed.expect("the sabotage is found"), Kind::Freezing);
     let mut heard = 0;

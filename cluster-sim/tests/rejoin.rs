@@ -18,10 +18,11 @@ fn cluster(quarantine_threshold: u32) -> String {
 /// The rejoin is complete within one heartbeat interval, 250 ms, and a few round trips.
 #[test]
 fn an_isolated_node_fails_at_each_millisecond_of_its_rejoin() {
-    for fault in ["kill", "freeze"] {
+    // The second cut ends so late that the period of isolation is over before the new lease is.
+    for (cut_ms, fault) in [(10_000, "kill"), (10_000, "freeze"), (20_500, "freeze")] {
         for ms in 0..270 {
             check(&format!(
-                "{}partition n3 | n1 n2\nafter 10s\nheal\nafter {ms}ms\n{fault} n3\nafter 25s\n\
+                "{}partition n3 | n1 n2\nafter {cut_ms}ms\nheal\nafter {ms}ms\n{fault} n3\nafter 25s\n\
                  expect n3 runs nothing\nexpect Vm Online\nexpect not Vm Online on n3\n",
                 cluster(0)
             ));

@@ -264,8 +264,13 @@ impl NodeTruth {
             return;
         }
         let of_node = |start: &str| text.strip_prefix(start).and_then(|t| t.strip_prefix(name)?.strip_prefix("' "));
-        if of_node("Cluster node '").is_some_and(|what| what.starts_with("was removed")) {
+        if of_node("Cluster node '").is_some_and(|what| what.starts_with("was removed"))
+            || text == format!("The new membership is without node '{name}'.")
+        {
             self.is_member = false;
+        }
+        if text == "The cluster has stopped." && self.is_member && self.service == Service::Runs {
+            (self.service, self.is_member, self.is_quorate) = (Service::Ended, false, false);
         }
         match of_node("Node '") {
             Some(what) if what.starts_with("is up") => self.is_member = true,

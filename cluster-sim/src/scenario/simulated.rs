@@ -340,14 +340,14 @@ impl Simulated {
         from: Option<&str>,
         kept: Option<String>,
     ) -> Result<Result<Answer, NotDone>, String> {
-        let nobody = |who: &str| NotDone::unknown(format!("{who} does not run, so nobody answers."));
         let node = match from {
             Some(name) => Some(self.node(name)?),
             None => self.world()?.spokesman(),
         };
-        let Some(node) = node else { return Ok(Err(nobody("Any node"))) };
+        let Some(node) = node else { return Ok(Err(NotDone::unknown("No node runs, so nobody answers.".to_owned()))) };
         if !self.world()?.machines.get(&node).is_some_and(Machine::is_awake) {
-            return Ok(Err(nobody(from.unwrap_or("The node"))));
+            let who = from.unwrap_or("The node");
+            return Ok(Err(NotDone::unknown(format!("{who} does not run, so nobody answers."))));
         }
         let ticket = self.world()?.submit(node, command);
         if let Some(name) = kept {

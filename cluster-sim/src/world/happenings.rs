@@ -266,24 +266,21 @@ impl World {
             return;
         }
         let lease = machine.engine.as_ref().and_then(Engine::runs_until).map_or(now, |l| machine.world(l));
-        if lease > now {
-            // It had woken meanwhile and was frozen again.
-            return self.later(lease, Happening::Orphans { node, incarnation });
-        }
-        // The lease ran out: the monitors terminate what runs, and defend nothing any more. They will report when the
-        // service wakes.
-        let isolated: VecMap<Guid, Time> = machine.isolation_ends().filter(|(_, end)| *end > now).collect();
-        let ending = machine.instances.iter().filter(|(id, i)| i.runs && !isolated.contains_key(id));
+        // A monitor whose lease has run out terminates what runs, and defends nothing any more. It will report when the
+        // service wakes. The lease of an isolated resource's monitor may end before or after that of the node.
+        let isolated: VecMap<Guid, Time> = machine.isolation_ends().collect();
+        let ending = machine.instances.iter().filter(|(id, i)| i.runs && *isolated.get(id).unwrap_or(&lease) <= now);
         let lost: Vec<(Guid, u64)> = ending.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
-        let arbitrated: Vec<Guid> =
-            machine.defences.iter().filter(|(_, d)| d.is_arbitrated).map(|(resource, _)| *resource).collect();
-        machine.defences.clear();
-        let contests = std::mem::take(&mut machine.contests);
+        let (defences, contests) = match lease <= now {
+            true => (std::mem::take(&mut machine.defences), std::mem::take(&mut machine.contests)),
+            false => Default::default(),
+        };
+        let arbitrated: Vec<Guid> = defences.iter().filter(|(_, d)| d.is_arbitrated).map(|(id, _)| *id).collect();
         for (resource, contest) in contests {
             self.abort_arbitration(node, resource, contest);
         }
-        if let Some(at) = isolated.values().min() {
-            self.later(*at, Happening::Orphans { node, incarnation });
+        if let Some(at) = isolated.values().copied().chain([lease]).filter(|end| *end > now).min() {
+            self.later(at, Happening::Orphans { node, incarnation });
         }
         for (resource, generation) in lost {
             let Some(machine) = self.machines.get_mut(&node) else { return };

@@ -137,7 +137,8 @@ impl World {
         machine.frozen = true;
         let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.world(l));
         let incarnation = machine.incarnation;
-        let end = lease.unwrap_or(self.now).max(self.now);
+        let ends = machine.isolation_ends().map(|(_, end)| end).chain(lease);
+        let end = ends.min().unwrap_or(self.now).max(self.now);
         self.later(end, Happening::Orphans { node: id, incarnation });
     }
 

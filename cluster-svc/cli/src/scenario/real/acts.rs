@@ -35,8 +35,8 @@ impl Cast {
             }
         };
         let Some(api) = api else {
-            let who = at.unwrap_or("Any node");
-            return Ok(Err(NotDone::unknown(format!("{who} does not run, so nobody answers."))));
+            let why = at.map_or("No node runs".to_owned(), |node| format!("{node} does not run"));
+            return Ok(Err(NotDone::unknown(format!("{why}, so nobody answers."))));
         };
         Ok(self.lines.ask(&api, method, path, body).await.map(drop))
     }
