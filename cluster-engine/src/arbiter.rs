@@ -151,7 +151,13 @@ impl Engine {
             return;
         }
         self.follow_quorum_resource();
+        let was_needed = self.arbiter.needed_since.is_some();
         self.note_need();
+        if !was_needed && self.arbiter.needed_since.is_some() && self.arbiter.futile == 0 {
+            // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend on.
+            let latest = self.now + Millis(self.detection().0 * PAUSE_WITHOUT_QUORUM);
+            self.arbiter.pause_until.take_if(|until| *until > latest);
+        }
         self.arbiter.is_evicted |= self.arbiter.hosted().is_some() && self.learns_of_eviction();
         match self.intent() {
             Intent::Host(why) => self.fight(why),
@@ -423,7 +429,10 @@ impl Engine {
     /// An Arbitrate that takes longer than QuorumArbitrationTimeMax is lost.
     fn limit_arbitration(&mut self) {
         if self.is_quorate(self.now) {
-            self.arbiter.futile = 0;
+            // The long pause after hosting without quorum must not delay the next failover.
+            if std::mem::take(&mut self.arbiter.futile) > 0 {
+                self.arbiter.pause_until = None;
+            }
             self.arbiter.told_needed = false;
         }
         let Phase::Arbitrating { since, .. } = self.arbiter.phase else { return };

@@ -3,15 +3,15 @@
 use clusreg::Value;
 use cluster_engine::quorum::Model;
 use cluster_engine::state::{Command, Object};
-use cluster_engine::{ArbitrationStep, Millis, Time};
+use cluster_engine::{ArbitrationStep, Millis, NodeId, Time};
 use cluster_sim::Replicas;
 use cluster_sim::storm::{self, FIRST_ID, Kind, Settings};
-use cluster_sim::world::{Seen, Weather};
+use cluster_sim::world::{Seen, Weather, World};
 
 const FIVE_MINUTES: Millis = Millis(300_000);
 
-#[test]
-fn pauses_grow_up_to_the_interval() {
+/// Two nodes and a disk, with a detection time of 40 s.
+fn cluster_with_a_full_disk() -> World {
     let settings = Settings {
         nodes: 2,
         groups: 1,
@@ -28,14 +28,41 @@ fn pauses_grow_up_to_the_interval() {
     world.ask(Command::SetProperties { object: Object::Cluster, values }).expect("a good value");
     // The disk is there, and has no room for the store of the witness.
     world.devices.get_mut(&FIRST_ID).expect("the disk").is_full = true;
+    world
+}
+
+#[test]
+fn pauses_grow_up_to_the_interval() {
+    let mut world = cluster_with_a_full_disk();
     let end = world.now + Millis(1_500_000);
     let mut tried: Vec<Time> = Vec::new();
     while world.now < end && world.advance() {
         let now = world.now;
-        let begins = |seen: &Seen| matches!(seen, Seen::Notice { notice, .. } if notice.step == Some(ArbitrationStep::Challenge));
-        tried.extend(world.take_seen().iter().filter(|seen| begins(seen)).map(|_| now));
+        tried.extend(world.take_seen().into_iter().filter(is_challenge).map(|_| now));
     }
     let pauses: Vec<Millis> = tried.windows(2).map(|pair| pair[1].since(pair[0])).collect();
     let longest = pauses.iter().max().copied().unwrap_or_default();
     assert!(longest >= FIVE_MINUTES && longest < Millis(FIVE_MINUTES.0 + 5_000), "{pauses:?}");
+}
+
+#[test]
+fn a_pause_ends_when_the_witness_is_needed() {
+    let mut world = cluster_with_a_full_disk();
+    world.run_until(world.now + Millis(1_000_000), |_| {});
+    world.take_seen();
+    // The next attempt fails at its first write, and the longest pause begins.
+    let limit = world.now + FIVE_MINUTES + FIVE_MINUTES;
+    while !world.take_seen().iter().any(is_challenge) {
+        assert!(world.now < limit && world.advance(), "no arbitration");
+    }
+    world.run_until(world.now + Millis(30_000), |_| {});
+    world.devices.get_mut(&FIRST_ID).expect("the disk").is_full = false;
+    world.kill(NodeId(2));
+    world.run_until(world.now + Millis(60_000), |_| {});
+    let survivor = &world.machines[&NodeId(1)];
+    assert!(survivor.engine.as_ref().is_some_and(|engine| engine.is_quorate(survivor.clock(world.now))));
+}
+
+fn is_challenge(seen: &Seen) -> bool {
+    matches!(seen, Seen::Notice { notice, .. } if notice.step == Some(ArbitrationStep::Challenge))
 }
