@@ -325,6 +325,17 @@ fn a_text_about_one_key_is_an_ordinary_write() {
     assert_same_cluster(&before, &cluster.state);
 }
 
+#[test]
+fn one_id_for_two_objects_is_refused() {
+    let mut cluster = with_witness();
+    let before = cluster.state.hive.clone();
+    let group = Guid(0x10);
+    let text = format!("{}[HKEY_LOCAL_MACHINE\\Cluster\\Networks\\{group}]\r\n", export(&shop(2, &["n3", "n1", "x"])));
+    let refusal = import(&mut cluster, &text, false).expect_err("the id is that of a group too");
+    assert!(refusal.message.contains("below both Groups and Networks"), "{refusal:?}");
+    assert_eq!(cluster.state.hive, before);
+}
+
 /// Lines of a text that somebody has edited, or that was made to do harm.
 fn lines() -> impl Strategy<Value = Vec<String>> {
     let ids = [0x10, 0x11, 0x12, 0x20, 0x30, 0x31, 0x99, (1 << 64) + 1, (1 << 64) + 2, (2 << 64) + 1];

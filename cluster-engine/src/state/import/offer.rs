@@ -62,6 +62,7 @@ impl Offer {
         }
         // What is set again further down is not deleted.
         unset.retain(|(path, name)| text.value(path, name).is_none());
+        check_unique_ids(&text)?;
         let cluster = text.sz("", "ClusterInstanceID").and_then(|id| id.parse::<Guid>().ok());
         let mut homes = VecMap::new();
         for group in subkeys(&text, "Groups") {
@@ -171,4 +172,19 @@ impl Offer {
         }
         whole
     }
+}
+
+/// Ids are translated wherever they stand, so one id cannot mean two objects.
+fn check_unique_ids(text: &Hive) -> Result<(), Refusal> {
+    let mut kinds: VecMap<Guid, &str> = VecMap::new();
+    for kind in ["Groups", "Resources", SETS, "AffinityRules", "Networks"] {
+        for id in subkeys(text, kind).filter_map(|key| key.name().parse::<Guid>().ok()) {
+            if let Some(other) = kinds.insert(id, kind).filter(|other| *other != kind) {
+                let what =
+                    format!("The id {id} names a key below both {other} and {kind}. Give one of them another id.");
+                return Err(Refusal::new(code::ERROR_INVALID_DATA, what));
+            }
+        }
+    }
+    Ok(())
 }
