@@ -410,7 +410,8 @@ impl Engine {
         let agreed = state.quorum.witness.as_ref().and_then(|witness| witness.host).map(|host| host.node);
         let is_handed_over =
             self.witness_host().is_some_and(|(host, _)| host != self.config.node && Some(host) == agreed);
-        !is_handed_over && self.now < until
+        // After a lapse its groups move only when it has left, that of the quorum resource too.
+        !is_handed_over && !self.participation.has_lapsed && self.now < until
     }
 
     /// An evicted node never returns, so its vote has to go first, with dynamic quorum or without.

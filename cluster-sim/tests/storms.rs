@@ -112,6 +112,7 @@ fn seeds_that_failed_once_pass() {
             "a node that had missed a change of votes defended the device without hosting the witness",
         ),
         (Kind::Surviving, 102_569, "a node that had quorum again still paused its arbitrations because of an old log"),
+        (Kind::Takeover, 104_084, "a node that stopped after a lapse waited for a witness that could not move"),
         (Kind::Reading, 340, "a leader that stepped down within its term forgot that it had acknowledged itself"),
     ] {
         let (outcome, _) = storm::run(Settings::of(seed, kind), Sabotage::default(), false);
