@@ -10,7 +10,7 @@ packages=(
     samba smbclient samba-testsuite chromium                                 # File Server, foreign clients, the dashboard
     postgresql                                                               # examples/postgresql
 )
-[[ " $* " != *" --long "* ]] || packages+=(corosync etcd-server pacemaker pacemaker-cli-utils) # the benchmark
+[[ " $* " != *" --long "* ]] || packages+=(corosync etcd-server pacemaker pacemaker-cli-utils mmdebstrap) # the benchmark, a new Debian
 
 if ! dpkg --status "${packages[@]}" >/dev/null 2>&1; then
     if ((EUID == 0)) && command -v apt-get >/dev/null; then
@@ -36,5 +36,18 @@ fetch_promtool() {
         dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x ./usr/bin/promtool && rm prometheus_*.deb
 }
 command -v promtool >/dev/null || (fetch_promtool) || echo "The test of /metrics needs promtool, which is part of Prometheus." >&2
+
+# from_conda_forge PROGRAM PACKAGE: what Debian lacks gets a folder of its own, and only that program goes on the PATH.
+from_conda_forge() {
+    command -v "$1" >/dev/null && return
+    command -v micromamba >/dev/null &&
+        micromamba create --quiet --yes --prefix "$tools/conda/$1" --channel conda-forge "$2" >/dev/null &&
+        mkdir -p "$tools/usr/bin" &&
+        printf '#!/bin/sh\nexec "%s" "$@"\n' "$tools/conda/$1/bin/$1" >"$tools/usr/bin/$1" && chmod +x "$tools/usr/bin/$1"
+}
+from_conda_forge pwsh 'powershell>=7.6' ||
+    echo "The tests of the PowerShell module need pwsh 7.6: install micromamba, or see https://aka.ms/install-powershell" >&2
+from_conda_forge actionlint actionlint || echo "The check of the GitHub workflows needs actionlint." >&2
+{ from_conda_forge mdbook mdbook=0.5 && from_conda_forge lychee lychee; } || echo "The site needs mdbook 0.5 and lychee." >&2
 
 exec cargo xtask ci "$@"

@@ -68,6 +68,18 @@ fn author_finds_why_is_alive_fails_without_a_terminal() {
 }
 
 #[test]
+fn dashboard_adds_nodes_and_disks() {
+    if !has_browser() {
+        return;
+    }
+    let test_dir = TestDir::new();
+    let lab = super::growing_lab::up(&test_dir, "--nodes 2");
+    let text = run(&test_dir, "growing-lab.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
+    assert_all_passed("a growing lab in a browser", &text);
+    lab.shutdown();
+}
+
+#[test]
 fn dashboard_forecasts_and_says_whether_it_held() {
     if !has_browser() {
         return;
@@ -76,6 +88,22 @@ fn dashboard_forecasts_and_says_whether_it_held() {
     let lab = patient(Lab::demo(&test_dir));
     let text = run(&test_dir, "forecast.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("forecasts in a browser", &text);
+    lab.shutdown();
+}
+
+/// `cargo xtask book` runs this test with WOLFDEN_PICTURES, and takes the pictures from that folder.
+#[test]
+fn pictures_and_film_of_the_book_are_made() {
+    if !has_browser() {
+        return;
+    }
+    let test_dir = TestDir::new();
+    let folder = std::env::var("WOLFDEN_PICTURES").unwrap_or_else(|_| test_dir.path().display().to_string());
+    let lab = Lab::demo(&test_dir);
+    // A busy machine must not lose a node by itself.
+    wolfden_tests::groups::set_properties(&lab, "/cluster", serde_json::json!({ "SameSubnetThreshold": 12 }));
+    let variables = [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_PICTURES", folder.as_str())];
+    assert_all_passed("pictures of the book", &run(&test_dir, "pictures.mjs", &variables));
     lab.shutdown();
 }
 

@@ -33,6 +33,7 @@ const ADDRESSES = [
   ['nodes/n1', 'Nodes', /NodeWeight\s*1 \(yes\)/],
   ['networks', 'Nodes', 'Cluster Network 1'],
   ['networks/Cluster%20Network%201', 'Nodes', 'AutoMetric'],
+  ['disks', 'Nodes', 'Ledger Disk'],
   ['cluster', 'Nodes', /SameSubnetDelay\s*250 ms/],
   ['quorum', 'Quorum', /votes/],
   ['quorum/arbitration', 'Quorum', /^(?!.*Asking the nodes)/s],

@@ -10,7 +10,7 @@ use xtask_prerequisites::ensure_target;
 
 use self::test_counts::{Tally, run_junit, run_libtest};
 use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, root, run, succeeds, target_dir};
-use crate::{codegen, fuzz, web, windows};
+use crate::{book, codegen, dist, fuzz, web, windows};
 
 mod test_counts;
 
@@ -18,7 +18,7 @@ mod test_counts;
 pub(crate) struct Options {
     /// The steps to run [default: all, but those marked "long" only with --long]
     steps: Vec<Step>,
-    /// Twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing and the benchmark. Takes hours
+    /// Twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing, the benchmark and the packages. Takes hours
     #[arg(long)]
     long: bool,
 }
@@ -29,6 +29,8 @@ enum Step {
     Fmt,
     /// Generated files are up to date
     Codegen,
+    /// The GitHub workflows, under actionlint
+    Workflows,
     /// Licences, sources, and who may depend on what (deny.toml)
     Deny,
     /// Security advisories; skipped if their database cannot be fetched
@@ -39,6 +41,8 @@ enum Step {
     Clippy,
     /// All Rust tests: units, scenarios, storms, real processes, Wine, a browser
     Test,
+    /// The site: it builds, its links hold, and it works in a browser
+    Book,
     /// Examples in doc comments
     Doctest,
     /// rustdoc; a warning is an error
@@ -51,6 +55,12 @@ enum Step {
     Fuzz,
     /// The benchmark (long); it reports, and fails only if something cannot be measured
     Bench,
+    /// (long) The release build is packaged, and tried on a new Debian that has nothing else. Needs root and mmdebstrap
+    Dist,
+    /// (long) `cargo publish --dry-run` of all crates that authors depend on, each compiled from its package
+    Publish,
+    /// (long) `cargo demo` in a clone of HEAD, on a new Debian with only rustup and Node.js. Needs root and mmdebstrap
+    Clone,
 }
 
 /// What `--long` sets for the tests, unless the caller has (docs/testing.md).
@@ -71,7 +81,7 @@ const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux
 /// Exits with 0 if nothing has failed.
 pub(crate) fn run_steps(options: &Options) -> ! {
     let is_selected = |step: &&Step| match options.steps.as_slice() {
-        [] => options.long || !matches!(step, Step::Fuzz | Step::Bench),
+        [] => options.long || !matches!(step, Step::Fuzz | Step::Bench | Step::Dist | Step::Publish | Step::Clone),
         named => named.contains(step),
     };
     let (mut total, mut summary) = (Tally::default(), Vec::new());
@@ -101,6 +111,7 @@ impl Step {
                 run(&mut cargo("fmt --all --check"))?;
             }
             Step::Codegen => codegen::check()?,
+            Step::Workflows => return lint_workflows(),
             Step::Deny => run(&mut deny("check bans licenses sources")?)?,
             Step::Advisories => {
                 if !succeeds(&mut deny("fetch db")?) {
@@ -115,6 +126,13 @@ impl Step {
                 run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
             }
             Step::Test => return test(long),
+            Step::Book => match book::ensure_tools() {
+                Err(error) if std::env::var_os("CI").is_none() => {
+                    println!("SKIPPED: {error}");
+                    return Ok(Tally::SKIPPED);
+                }
+                tools => tools.and_then(|()| book::test())?,
+            },
             Step::Doctest => return run_libtest(&mut cargo("test --locked --workspace --doc --no-fail-fast")),
             Step::Doc => {
                 run(cargo("doc --locked --workspace --no-deps --keep-going").env("RUSTDOCFLAGS", "-D warnings"))?
@@ -126,6 +144,9 @@ impl Step {
                 fuzz::run_targets(&fuzz::Options { targets: Vec::new(), seconds, merge: false })?;
             }
             Step::Bench => crate::bench(&[])?,
+            Step::Dist => check_packages()?,
+            Step::Publish => run(&mut cargo("publish --dry-run --locked --allow-dirty --workspace"))?,
+            Step::Clone => run(&mut Command::new(root().join("tests/release/check-clone.sh")))?,
         }
         Ok(Tally::PASSED)
     }
@@ -141,6 +162,26 @@ fn ensure_component(subcommand: &str, component: &str) -> Result<()> {
 fn deny(arguments: &str) -> Result<Command> {
     ensure_cargo_plugin("deny", "0.22.3")?;
     Ok(cargo(&format!("deny --locked {arguments}")))
+}
+
+fn lint_workflows() -> Result<Tally> {
+    if !succeeds(Command::new("actionlint").arg("-version")) {
+        let hint = "actionlint is missing; `./test.sh` gets it from conda-forge where micromamba is installed";
+        if std::env::var_os("CI").is_some_and(|value| !value.is_empty()) {
+            bail!(hint);
+        }
+        println!("SKIPPED: {hint}");
+        return Ok(Tally::SKIPPED);
+    }
+    let workflows = std::fs::read_dir(root().join(".github/workflows"))?.flatten().map(|entry| entry.path());
+    run(Command::new("actionlint").args(workflows).current_dir(root()))?;
+    Ok(Tally::PASSED)
+}
+
+fn check_packages() -> Result<()> {
+    let files = dist::make(&dist::Options::default())?;
+    let deb = files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "deb"));
+    run(Command::new(root().join("tests/release/check-package.sh")).args(deb))
 }
 
 fn test_web() -> Result<Tally> {
@@ -165,9 +206,9 @@ fn test(long: bool) -> Result<Tally> {
     nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
     nextest.envs(LONG_ENVIRONMENT.into_iter().filter(|(name, _)| long && std::env::var_os(name).is_none()));
     if succeeds(Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"])) {
-        // Labs wait most of the time: with a network namespace each, five run at once, and storms use the idle processors.
+        // Labs wait most of the time: with a network namespace each, several run at once, and storms use the idle processors.
         let runner = format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_"));
-        nextest.env(runner, root().join("tests/support/run-in-network-namespace.sh")).args(["--test-threads", "9"]);
+        nextest.env(runner, root().join("tests/support/run-in-network-namespace.sh")).args(["--test-threads", "8"]);
     } else {
         nextest.args(["--test-threads", "1"]);
     }

@@ -23,29 +23,41 @@ fn clap_definition_is_valid() {
 }
 
 #[test]
-fn arguments_are_parsed() {
+fn arguments_of_labs_are_parsed() {
     let s = str::to_owned;
-    check(&["status"], Command::Status { watch: false });
     check(&["stop"], Command::Stop);
     check(&["start"], Command::Start(args::Folder::default()));
     let up = |rebuild| {
         Command::Up(args::Up {
-            networks: args::LabNetworks::default(),
-            nodes: None,
-            node_prefix: "n".into(),
-            dir: "d".into(),
-            port: args::DEFAULT_PORT,
+            dir: Some("d".into()),
+            setup: args::LabSetup {
+                name: None,
+                nodes: None,
+                node_names: Vec::new(),
+                node_prefix: "n".into(),
+                networks: args::LabNetworks::default(),
+                disks: None,
+                port: args::DEFAULT_PORT,
+                open: false,
+                detach: false,
+                is_background_process: false,
+                emulation: args::Emulation::default(),
+                foreign: ForeignClients::default(),
+            },
             rebuild,
             as_copy: false,
-            open: false,
-            emulation: args::Emulation::default(),
-            foreign: ForeignClients::default(),
         })
     };
     check(&["up", "--dir", "d"], up(None));
     check(&["up", "--dir", "d", "--rebuild"], up(Some(None)));
     check(&["up", "--dir", "d", "--rebuild", "n2"], up(Some(Some(s("n2")))));
     check(&["lab", "start", "n2", "--rebuild"], Command::Lab(Lab::Start { nodes: vec![s("n2")], rebuild: true }));
+}
+
+#[test]
+fn arguments_are_parsed() {
+    let s = str::to_owned;
+    check(&["status"], Command::Status { watch: false });
     check(&["node", "list"], Command::Node(Node::List));
     check(
         &["node", "pause", "n1", "--drain", "--target", "n2"],
@@ -150,6 +162,9 @@ fn invalid_arguments_are_rejected() {
     assert_eq!(kind(&["quorum", "set", "--max-log-size", "4194304"]), Some(ErrorKind::ValueValidation));
     assert_eq!(kind(&["node", "start", "n1", "--force-quorum", "--prevent-quorum"]), Some(ErrorKind::ArgumentConflict));
     assert_eq!(kind(&["demo", "--nodes", "0"]), Some(ErrorKind::ValueValidation));
+    assert_eq!(kind(&["demo", "--nodes", "2", "--node", "east"]), Some(ErrorKind::ArgumentConflict));
+    assert_eq!(kind(&["up", "--name", "../elsewhere"]), Some(ErrorKind::ValueValidation));
+    assert_eq!(kind(&["up", "--detach"]), Some(ErrorKind::MissingRequiredArgument));
     assert_eq!(kind(&["group", "move", "SQL", "n2", "--node", "n3"]), Some(ErrorKind::ArgumentConflict));
     assert_eq!(kind(&["status", "--wait", "soon"]), Some(ErrorKind::ValueValidation));
 }
