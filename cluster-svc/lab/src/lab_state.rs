@@ -56,6 +56,8 @@ pub(super) struct LabState {
     pub(super) service_command: Vec<OsString>,
     /// The key of the lab's witness server, once that runs.
     pub(super) witness_key: Mutex<Option<String>>,
+    /// Sockets that keep other labs from choosing the ports of this one's sample servers.
+    pub(super) port_reservations: Mutex<Vec<std::net::UdpSocket>>,
     /// Set once the samples are created.
     pub(super) ledger_client: std::sync::OnceLock<Arc<super::ledger_client::LedgerClient>>,
     pub(super) history: HistoryCollector,
@@ -157,6 +159,7 @@ impl LabState {
             token,
             service_command,
             witness_key: Mutex::default(),
+            port_reservations: Mutex::default(),
             ledger_client: std::sync::OnceLock::new(),
             state: Mutex::new(state),
             changed: watch::channel(0).0,

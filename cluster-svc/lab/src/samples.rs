@@ -11,7 +11,9 @@
 //!
 //! The core group is in a set of its own, so that others can be told to start after it.
 
+use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use cluster_api::codes::win32;
@@ -34,6 +36,9 @@ const PORT: u16 = 8080;
 /// The ledger's address, and its port when that is free.
 const LEDGER_ADDRESS: &str = if cfg!(target_os = "linux") { "127.77.0.11" } else { "127.0.0.1" };
 const LEDGER_PORT: u16 = 8081;
+/// How many ports of the system's choice are tried when the wanted one is taken.
+const PORT_ATTEMPTS: usize = 10;
+const WEB_SERVER: &str = "Web Server";
 const LEDGER: &str = "Ledger";
 const LEDGER_SERVER: &str = "Ledger Server";
 /// The host part of the listener's address in each subnet; no node has it.
@@ -114,8 +119,19 @@ pub(super) async fn create(lab: &LabState) -> Result<Vec<String>, SampleError> {
     if !has_group(LEDGER) {
         create_ledger_group(lab).await?;
     }
-    match ledger_url(lab).await {
-        Some(url) => drop(lab.ledger_client.set(LedgerClient::spawn(LEDGER, url)?)),
+    let conflict = |resource: &str, address: SocketAddr| {
+        format!(
+            "{resource} is set to listen at {address}, which another demo uses. End that one, or change --port in \
+             the resource's CommandLine; then start this one again."
+        )
+    };
+    let taken = server_address(lab, WEB_SERVER).await.filter(|address| !reserve(lab, *address));
+    remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
+    match server_address(lab, LEDGER_SERVER).await {
+        Some(address) if reserve(lab, address) => {
+            drop(lab.ledger_client.set(LedgerClient::spawn(LEDGER, format!("http://{address}/entries"))?));
+        }
+        Some(address) => remarks.push(format!("No client runs. {}", conflict(LEDGER_SERVER, address))),
         None => remarks.push(format!("No client runs, because the resource {LEDGER_SERVER} was deleted or changed.")),
     }
     Ok(remarks)
@@ -137,19 +153,28 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     Ok(bring_online(lab, LEDGER, 0).await?)
 }
 
-/// From the server's command line, since an earlier lab in this folder may have chosen its port.
-async fn ledger_url(lab: &LabState) -> Option<String> {
-    let parameters = send(|| lab.rest.parameters(Kind::Resource, LEDGER_SERVER)).await.ok()?;
+/// Where a sample server listens. From its command line, since an earlier lab in this folder may have chosen the port.
+async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
+    let parameters = send(|| lab.rest.parameters(Kind::Resource, resource)).await.ok()?;
     let command = parameters.get("CommandLine")?.value.as_str()?;
     let option = |name| command.split(' ').skip_while(|word| *word != name).nth(1);
-    Some(format!("http://{}:{}/entries", option("--address")?, option("--port")?))
+    Some(SocketAddr::new(option("--address")?.parse().ok()?, option("--port")?.parse().ok()?))
 }
 
-/// The command line of a sample server, at the wanted port or else any that is free. Somebody may still take it meanwhile;
-/// then the resource fails and says so.
+/// Reserves a port for as long as the lab runs; `false` if another lab has. The server's TCP port is free whenever its role
+/// is away, so labs hold the UDP port of the same number.
+fn reserve(lab: &LabState, address: SocketAddr) -> bool {
+    let mut held = lab.port_reservations.lock().unwrap_or_else(PoisonError::into_inner);
+    held.iter().any(|socket| socket.local_addr().is_ok_and(|own| own == address))
+        || UdpSocket::bind(address).map(|socket| held.push(socket)).is_ok()
+}
+
+/// The command line of a sample server, at the wanted port or else any that is free. Another program may still take it
+/// meanwhile; then the resource fails and says so.
 fn server_command(lab: &LabState, server: &str, address: &str, port: u16) -> String {
-    let bind = |port| std::net::TcpListener::bind((address, port)).and_then(|listener| listener.local_addr());
-    let port = bind(port).or_else(|_| bind(0)).map_or(port, |address| address.port());
+    let is_free = |port| TcpListener::bind((address, port)).and_then(|listener| listener.local_addr()).ok();
+    let candidates = std::iter::once(port).chain(std::iter::repeat_n(0, PORT_ATTEMPTS));
+    let port = candidates.filter_map(is_free).find(|free| reserve(lab, *free)).map_or(port, |free| free.port());
     let program = lab.service_command.first().map(|program| program.to_string_lossy().into_owned()).unwrap_or_default();
     format!("\"{program}\" {server} --address {address} --port {port}")
 }
@@ -174,9 +199,9 @@ async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
     create_resource(lab, "Web", "Network Name", "Network Name", &[("Name", "WEB".into())]).await?;
     let parameters =
         [("CommandLine", command.into()), ("CurrentDirectory", lab.directory.display().to_string().into())];
-    create_resource(lab, "Web", "Web Server", "Generic Application", &parameters).await?;
+    create_resource(lab, "Web", WEB_SERVER, "Generic Application", &parameters).await?;
     set_dependencies(lab, "Network Name", "[Web IP]").await?;
-    set_dependencies(lab, "Web Server", "[Network Name]").await?;
+    set_dependencies(lab, WEB_SERVER, "[Network Name]").await?;
     bring_online(lab, "Web", 0).await?;
     Ok(())
 }

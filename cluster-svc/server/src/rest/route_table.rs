@@ -4,8 +4,8 @@ use axum::Router;
 use cluster_view::{KeyView, NoticeView, QuorumView, request};
 
 use super::handlers::{
-    arbitration_steps, cloud_witness, cluster, configuration, disks, entry_points, event_stream, events_and_log, groups,
-    history, library_check, library_findings, library_versions, metrics, nodes, objects, quorum, registry,
+    arbitration_steps, cloud_witness, cluster, configuration, disks, entry_points, event_stream, events_and_log,
+    groups, history, library_check, library_findings, library_versions, metrics, nodes, objects, quorum, registry,
     resource_types, resources, roles, secret_rotation, simulation_state, source_listing, trace,
 };
 use super::openapi::Type;

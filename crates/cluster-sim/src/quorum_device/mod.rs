@@ -92,7 +92,12 @@ impl Device {
     }
 
     /// The timing that a resource's private properties give; without those a lab's or that of Windows.
-    pub(crate) fn configured_timing(state: &ClusterState, resource: Guid, kind: Witness, is_lab: bool) -> ArbitrationTiming {
+    pub(crate) fn configured_timing(
+        state: &ClusterState,
+        resource: Guid,
+        kind: Witness,
+        is_lab: bool,
+    ) -> ArbitrationTiming {
         let path = Object::Resource(resource).parameters_key();
         let number = |name: &str| state.hive.dword(&path, name).map(u64::from).filter(|number| *number > 0);
         let span_ms = |in_ms: &str, in_seconds: &str| number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000));
