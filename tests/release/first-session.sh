@@ -50,10 +50,10 @@ try_c() {
     cluster resource create Box --group Mail --type "Mail Box" --param "Path=$work/box"
     cluster group online Mail --node n3 --wait 180
     eventually is_online_on Mail n3
+    echo stale >box
     cluster lab kill n3
-    rm -f box
     eventually is_online_on Mail 'n[12]'
-    [[ $(<box) == "Hello, cluster!" ]]
+    eventually grep -qsx "Hello, cluster!" box
     cluster lab start n3
 }
 

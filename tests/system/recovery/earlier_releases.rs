@@ -25,12 +25,12 @@ fn lab_of_every_release_goes_on() {
         lab.wait_until("/quorum", |quorum| {
             quorum["QuorumType"] == "NodeAndDiskMajority" && quorum["Votes"] == 3 && quorum["Present"] == 3
         });
-        assert_eq!(lab.get("/quorum")["Lineage"], "0", "it is the same cluster, and no quorum was forced");
-        lab.wait_until("/groups/Kept", |group| group["State"] == "Online");
-        assert_eq!(lab.get("/groups/Kept")["PreferredOwners"], json!(["n2"]));
-        assert_eq!(lab.get("/groups/Stopped")["State"], "Offline");
-        assert_eq!(lab.get("/resources/Second")["DependsOn"], json!(["First"]));
-        assert_eq!(lab.get("/registry/Kept")["Values"][0]["Value"], "since the first release");
+        // It is the same cluster, and no quorum was forced.
+        lab.wait_until("/quorum", |quorum| quorum["Lineage"] == "0");
+        lab.wait_until("/groups/Kept", |group| group["State"] == "Online" && group["PreferredOwners"] == json!(["n2"]));
+        lab.wait_until("/groups/Stopped", |group| group["State"] == "Offline");
+        lab.wait_until("/resources/Second", |resource| resource["DependsOn"] == json!(["First"]));
+        lab.wait_until("/registry/Kept", |key| key["Values"][0]["Value"] == "since the first release");
         lab.post_and_wait("/groups", json!({ "Name": "New" }));
         lab.shutdown();
     }

@@ -152,9 +152,12 @@ impl CloudDevice {
         previous: Option<&str>,
         lease: Option<&str>,
     ) -> Result<Option<String>, DeviceError> {
-        let bytes = postcard::to_extend(content, vec![FORMAT]).expect("a vector takes any data");
-        Ok(self.account.put(&self.blob_name(extension)?, &bytes, previous, lease)?)
+        Ok(self.account.put(&self.blob_name(extension)?, &encode(content), previous, lease)?)
     }
+}
+
+fn encode(content: &impl Serialize) -> Vec<u8> {
+    postcard::to_extend(content, vec![FORMAT]).expect("a vector takes any data")
 }
 
 impl CloudStore {
@@ -188,5 +191,23 @@ impl CloudStore {
         vote.heartbeat = heartbeat.map(|heartbeat| (vote.epoch, heartbeat)).or(vote.heartbeat);
         *etag = device.write(VOTE, &*vote, Some(etag.as_str()), Some(lease.as_str()))?.ok_or(DeviceError::LeaseLost)?;
         if heartbeat.is_some() { Ok(device.read(GRACE)?.1) } else { Ok(Vec::new()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cluster_api::{NodeId, Time};
+
+    use super::*;
+
+    /// The bytes are written by hand from postcard's specification, and must never change.
+    #[test]
+    fn vote_blob_keeps_the_layout_of_the_first_release() {
+        let record = DeviceRecord { node: NodeId(2), incarnation: 3, stamp: Time(300), lacks_majority: true };
+        let stores = BTreeMap::from([(VoterId(9), StoredState::default())]);
+        let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores };
+        let (format_and_epoch, heartbeat, one_voter, empty_store) = ([1, 7], [1, 6, 2, 3, 0xac, 2, 1], [1, 9], [0; 10]);
+        let expected = [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..]].concat();
+        assert_eq!(encode(&vote), expected);
     }
 }
