@@ -18,7 +18,7 @@ fn dashboard_shows_and_controls_demo() {
         return;
     }
     let test_dir = TestDir::new();
-    let lab = patient(Lab::demo(&test_dir));
+    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "dashboard.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("dashboard in a browser", &text);
     lab.shutdown();
@@ -30,7 +30,7 @@ fn dashboard_has_an_address_for_every_page() {
         return;
     }
     let test_dir = TestDir::new();
-    let lab = patient(Lab::demo(&test_dir));
+    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "navigation.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("navigation in a browser", &text);
     lab.shutdown();
@@ -42,7 +42,7 @@ fn roles_are_made_and_changed_with_the_mouse() {
         return;
     }
     let test_dir = TestDir::new();
-    let lab = patient(Lab::up(&test_dir, 3));
+    let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 3));
     let programs = artifacts::cluster().parent().expect("a program is in a folder").display().to_string();
     let state_dir = test_dir.state_dir().display().to_string();
     let variables = [
@@ -61,7 +61,7 @@ fn author_finds_why_is_alive_fails_without_a_terminal() {
         return;
     }
     let test_dir = TestDir::new();
-    let lab = patient(Lab::up(&test_dir, 2));
+    let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 2));
     let text = run(&test_dir, "author.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("the author's page in a browser", &text);
     lab.shutdown();
@@ -85,7 +85,7 @@ fn dashboard_forecasts_and_says_whether_it_held() {
         return;
     }
     let test_dir = TestDir::new();
-    let lab = patient(Lab::demo(&test_dir));
+    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "forecast.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("forecasts in a browser", &text);
     lab.shutdown();
@@ -132,7 +132,7 @@ fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
     let library =
         artifacts::library("libarbitration_algorithms.so", "libarbitration_algorithms.d", "arbitration-algorithms");
     let test_dir = TestDir::new();
-    let lab = patient(Lab::demo(&test_dir));
+    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let variables =
         [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_ALGORITHMS", library.to_str().expect("a plain path"))];
     assert_all_passed("quorum pages in a lab", &run(&test_dir, "quorum.mjs", &variables));
@@ -189,7 +189,7 @@ fn remote_dashboard_opens_over_https() {
 
 /// Lets a lab bear 4.75 s of silence in place of 1 s, and waits until it is whole. Beside a browser on a busy machine it would
 /// otherwise lose nodes by itself, in incidents that no step has caused. From 5 s on, validation would not call it a lab.
-fn patient(lab: Lab) -> Lab {
+fn with_tolerant_heartbeats(lab: Lab) -> Lab {
     let change = json!({ "Properties": { "SameSubnetThreshold": 19 } });
     // Until then it may be without quorum.
     eventually(|| lab.diagnostics(), || lab.request("PATCH", "/cluster", change.clone()).is_accepted());

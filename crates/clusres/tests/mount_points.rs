@@ -72,8 +72,8 @@ fn path_follows_the_owner() {
 #[test]
 #[cfg(target_os = "linux")]
 fn programs_that_use_a_disk_end_however_it_goes() {
-    type Way = fn(&TestCluster, &Resource);
-    let ways: [(&str, Way); 6] = [
+    type Disruption = fn(&TestCluster, &Resource);
+    let disruptions: [(&str, Disruption); 6] = [
         ("offline", |_, disk| assert_eq!(disk.offline(), Outcome::Offline)),
         ("terminate", |_, disk| disk.terminate()),
         ("maintenance of type 2", |_, disk| {
@@ -87,7 +87,7 @@ fn programs_that_use_a_disk_end_however_it_goes() {
         ("storage cut", |cluster, _| cluster.node_environment("n1").mounts().set_cut(true).expect("cut")),
         ("next monitor", |cluster, _| drop(open_disk(cluster, "n1"))),
     ];
-    for (name, way) in ways {
+    for (name, disrupt) in disruptions {
         let cluster = TestCluster::new();
         let disk = online(open_disk(&cluster, "n1"));
         let users = [
@@ -95,7 +95,7 @@ fn programs_that_use_a_disk_end_however_it_goes() {
             start_application(&cluster, "folder", r#"cd "$WOLFDEN_MOUNT_DIR/d1""#),
         ];
         let bystander = start_application(&cluster, "bystander", "true");
-        way(&cluster, &disk);
+        disrupt(&cluster, &disk);
         assert!(!mount_point(&cluster, "n1").is_symlink(), "{name}");
         assert!(users.iter().all(|user| user.wait_for_failure(TIMEOUT)), "{name}");
         assert!(bystander.is_alive(), "{name}");

@@ -33,7 +33,7 @@ use crate::replica::{Payload, ReplicaError, ReplicaOutput, StoredState, VoterId}
 use crate::state::{Applied, ClusterState, ResourceState, Update};
 use crate::witness::arbiter::{Arbiter, Environment};
 use crate::witness::hosted_voter::WitnessOutput;
-use crate::{Activity, ActivityChange, Component, Standing};
+use crate::{Activity, ActivityChange, Component, MembershipPhase};
 
 /// Maximum number of rounds in one step; each round runs every component once.
 const MAX_ROUNDS: usize = 64;
@@ -243,8 +243,8 @@ impl Engine {
 
     /// How this node stood with the cluster at its last step.
     #[must_use]
-    pub fn standing(&self) -> Standing {
-        self.membership.local().standing(&self.cx)
+    pub fn membership_phase(&self) -> MembershipPhase {
+        self.membership.local().phase(&self.cx)
     }
 
     /// Whether its service has been asked to stop.

@@ -14,7 +14,7 @@
 //! | `consensus` | leader duties, client proposals, linearizable reads, snapshots, cluster time, voter changes |
 //! | `witness` | arbitration for the quorum device, and the witness voter while this node hosts it |
 //! | `executor` | reconciling this node's resources with the state, and the loss of a Resource Monitor |
-//! | `local_status` | what only this node knows: its standing, and what its resources do |
+//! | `local_status` | what only this node knows: its membership phase, and what its resources do |
 //! | `context`, `outbox` | what all of these read (identity, time, state), and where they put their effects |
 //! | `network_layout` | which nodes of a simulation or a lab are on which network |
 //! | `notice` | entries for the cluster log and the event history |
@@ -45,7 +45,7 @@ pub use consensus::proposals::CLIENT_TIMEOUT;
 pub use consensus::shared_apply_cache::SharedApplyCache;
 pub use engine::Engine;
 pub use event::{Effect, Event, Lineage, PeerBody, PeerMessage, RequestId, Sender};
-pub use local_status::{Activity, ActivityChange, Standing};
+pub use local_status::{Activity, ActivityChange, MembershipPhase};
 pub use membership::connectivity::LinkStates;
 pub use membership::grace_period::{DeviceRecord, DeviceRecords, GraceHeartbeat, GrantAges};
 pub use membership::network_links::SilentLink;

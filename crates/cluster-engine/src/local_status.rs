@@ -1,13 +1,13 @@
-//! What only a node itself knows: its standing in the cluster, and what its resources do. The replicated state learns of
+//! What only a node itself knows: its membership phase in the cluster, and what its resources do. The replicated state learns of
 //! both later, and without quorum not at all.
 
 use cluster_api::Guid;
 use cluster_api::call::Cause;
 use serde::{Deserialize, Serialize};
 
-/// How a running node stands with the cluster.
+/// How far a running node takes part in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
+pub enum MembershipPhase {
     /// It has not had a lease since its service started.
     Starting,
     /// It has a lease, and is not a member yet.

@@ -2,7 +2,7 @@
 //!
 //! It is made here alone; the dashboard, the command line and reports only draw it.
 //!
-//! 1. Each node has a [`Recorder`], which notes what that node knows: its standing, what its resources do, and the
+//! 1. Each node has a [`Recorder`], which notes what that node knows: its membership phase, what its resources do, and the
 //!    replicated state. A lab or the simulator notes the faults that it injects. These are [`Record`]s.
 //! 2. A [`HistoryBuilder`] takes the records of all, in any order, and folds them forwards in time into a [`History`].
 //!
@@ -26,7 +26,7 @@ mod spans;
 mod tests;
 mod text;
 
-pub use cluster_engine::{Activity, Standing};
+pub use cluster_engine::{Activity, MembershipPhase};
 
 pub use self::builder::HistoryBuilder;
 pub use self::observer::{NodeObserver, StateObserver};

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use cluster_sim::arbitration::{self as simulator, Loader};
 pub use cluster_sim::arbitration::{
     Action, Attempt, Bounds, Calibration, CallFault, Consequence, Coverage, DeviceCall, Error, Faults, Finding,
-    Invariant, Limits, LogLine, Options, Outcome, Spread, Step, Story, TestReport, Violation,
+    Invariant, Limits, LogLine, Options, Outcome, Percentiles, Step, Story, TestReport, Violation,
 };
 use resapi::ResourceType;
 use resmon::SimulationExport;

@@ -23,7 +23,7 @@ use resmon::protocol::RequestId;
 
 use crate::error::{StepError, format_win32_code};
 use crate::library::Library;
-use crate::resource_host::{Called, ResourceHost, SharedResourceHost};
+use crate::resource_host::{RecordedCall, ResourceHost, SharedResourceHost};
 use crate::scenario::LibraryRunner;
 use crate::{EntryPoint, Fault, Setting};
 
@@ -524,7 +524,7 @@ impl Cluster {
     /// A resource's entry point calls and their nodes, in order, including polls and control codes.
     #[must_use]
     #[track_caller]
-    pub fn calls(&self, resource: &str) -> Vec<Called> {
+    pub fn calls(&self, resource: &str) -> Vec<RecordedCall> {
         let id = self.resource_id(resource);
         self.host
             .borrow()

@@ -7,11 +7,11 @@ use cluster_api::{Guid, NodeId};
 use crate::Fault;
 
 /// An entry point of a resource on a node.
-pub(crate) type Place = (NodeId, Guid, &'static str);
+pub(crate) type InjectionPoint = (NodeId, Guid, &'static str);
 
 #[derive(Default)]
 pub(crate) struct InjectedFaults {
-    by_place: BTreeMap<Place, Injection>,
+    by_point: BTreeMap<InjectionPoint, Injection>,
     count: u64,
 }
 
@@ -24,33 +24,33 @@ struct Injection {
 }
 
 impl InjectedFaults {
-    /// Replaces the faults at these places.
-    pub(crate) fn inject(&mut self, places: &[Place], fault: Fault, is_once: bool) {
+    /// Replaces the faults at these points.
+    pub(crate) fn inject(&mut self, points: &[InjectionPoint], fault: Fault, is_once: bool) {
         self.count += 1;
         let injection = Injection { number: self.count, fault, is_once };
-        self.by_place.extend(places.iter().map(|place| (*place, injection)));
+        self.by_point.extend(points.iter().map(|point| (*point, injection)));
     }
 
-    /// The fault at a place, and whether it is for one call.
-    pub(crate) fn at(&self, place: Place) -> Option<(Fault, bool)> {
-        self.by_place.get(&place).map(|injection| (injection.fault, injection.is_once))
+    /// The fault at a point, and whether it is for one call.
+    pub(crate) fn at(&self, point: InjectionPoint) -> Option<(Fault, bool)> {
+        self.by_point.get(&point).map(|injection| (injection.fault, injection.is_once))
     }
 
-    /// The places at which a resource has a fault on these nodes.
-    pub(crate) fn places(&self, resource: Guid, nodes: &[NodeId]) -> Vec<Place> {
-        self.by_place.keys().copied().filter(|(node, id, _)| *id == resource && nodes.contains(node)).collect()
+    /// The points at which a resource has a fault on these nodes.
+    pub(crate) fn points(&self, resource: Guid, nodes: &[NodeId]) -> Vec<InjectionPoint> {
+        self.by_point.keys().copied().filter(|(node, id, _)| *id == resource && nodes.contains(node)).collect()
     }
 
-    pub(crate) fn clear(&mut self, places: &[Place]) {
-        self.by_place.retain(|place, _| !places.contains(place));
+    pub(crate) fn clear(&mut self, points: &[InjectionPoint]) {
+        self.by_point.retain(|point, _| !points.contains(point));
     }
 
-    /// Records a call, and returns the places whose fault it has used up.
-    pub(crate) fn on_called(&mut self, place: Place) -> Vec<Place> {
-        let Some(used) = self.by_place.get(&place).copied().filter(|used| used.is_once) else { return Vec::new() };
-        let same = self.by_place.iter().filter(|(_, injection)| injection.number == used.number);
-        let places: Vec<Place> = same.map(|(place, _)| *place).collect();
-        self.clear(&places);
-        places
+    /// Records a call, and returns the points whose fault it has used up.
+    pub(crate) fn on_called(&mut self, point: InjectionPoint) -> Vec<InjectionPoint> {
+        let Some(used) = self.by_point.get(&point).copied().filter(|used| used.is_once) else { return Vec::new() };
+        let same = self.by_point.iter().filter(|(_, injection)| injection.number == used.number);
+        let points: Vec<InjectionPoint> = same.map(|(point, _)| *point).collect();
+        self.clear(&points);
+        points
     }
 }

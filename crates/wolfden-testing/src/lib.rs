@@ -88,7 +88,7 @@ mod storm;
 pub use cluster::{Cluster, WITHIN};
 pub use property_value::Setting;
 pub use resmon::virtual_monitor::Fault;
-pub use resource_host::Called;
+pub use resource_host::RecordedCall;
 pub use storm::seeds;
 
 /// An entry point of a resource type, for [`Cluster::fault`].

@@ -24,7 +24,7 @@ use tempfile::TempDir;
 
 use crate::Fault;
 use crate::error::StepError;
-use crate::injected_faults::{InjectedFaults, Place};
+use crate::injected_faults::{InjectedFaults, InjectionPoint};
 use crate::library::Library;
 use crate::monitor_process::MonitorProcess;
 use crate::monitor_process::protocol::{Input, Report, Setup};
@@ -39,7 +39,7 @@ const TYPE_QUERIES: [u32; 2] = [CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSC
 
 /// A call of an entry point.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Called {
+pub struct RecordedCall {
     /// The name of the node whose monitor made the call.
     pub node: String,
     /// The entry point, e.g. `Online`.
@@ -101,7 +101,7 @@ pub(crate) struct ResourceHost {
     /// Crashes and forbidden calls that the test has yet to fail for.
     errors: Vec<StepError>,
     pub(crate) log_lines: Vec<LogLine>,
-    pub(crate) calls: Vec<(Guid, Called)>,
+    pub(crate) calls: Vec<(Guid, RecordedCall)>,
     /// Forbidden calls that are only logged.
     pub(crate) allowed_calls: Vec<String>,
     pub(crate) real_time_limit: Duration,
@@ -159,21 +159,21 @@ impl ResourceHost {
 
     /// Injects a fault into an entry point of a resource on these nodes; with `true`, into the next call on any of them.
     pub(crate) fn set_fault(&mut self, resource: Guid, nodes: &[NodeId], entry: &'static str, fault: (Fault, bool)) {
-        let places: Vec<Place> = nodes.iter().map(|node| (*node, resource, entry)).collect();
-        self.faults.inject(&places, fault.0, fault.1);
-        self.send_faults(&places);
+        let points: Vec<InjectionPoint> = nodes.iter().map(|node| (*node, resource, entry)).collect();
+        self.faults.inject(&points, fault.0, fault.1);
+        self.send_faults(&points);
     }
 
     /// Clears the faults of all entry points of a resource on these nodes.
     pub(crate) fn clear_faults(&mut self, resource: Guid, nodes: &[NodeId]) {
-        let places = self.faults.places(resource, nodes);
-        self.faults.clear(&places);
-        self.send_faults(&places);
+        let points = self.faults.points(resource, nodes);
+        self.faults.clear(&points);
+        self.send_faults(&points);
     }
 
-    /// Tells the monitors what holds at these places now.
-    fn send_faults(&mut self, places: &[Place]) {
-        for &(node, resource, entry) in places {
+    /// Tells the monitors what holds at these points now.
+    fn send_faults(&mut self, points: &[InjectionPoint]) {
+        for &(node, resource, entry) in points {
             if let Some(hosted) = self.hosted.get_mut(&(node, resource)) {
                 let fault = self.faults.at((node, resource, entry));
                 hosted.process.push(Input::SetFault { entry: entry.to_owned(), fault });
@@ -270,7 +270,7 @@ impl ResourceHost {
             has_lost_lease: false,
         };
         self.hosted.insert((node, resource), hosted);
-        self.send_faults(&self.faults.places(resource, &[node]));
+        self.send_faults(&self.faults.points(resource, &[node]));
     }
 
     /// Asks the type of a resource that has just been opened [`TYPE_QUERIES`], unless it has been asked.

@@ -12,19 +12,19 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT: Duration = Duration::from_secs(3);
 
 /// One of two algorithms, each flawed unless `Mended` is 1.
-struct Subtle {
+struct FlawedAlgorithm {
     context: Context,
     /// Its last Arbitrate has succeeded, and Release has not been called since.
     has_won: AtomicBool,
 }
 
-impl ResourceType for Subtle {
+impl ResourceType for FlawedAlgorithm {
     const NAME: &'static str = "Subtle";
     const PROPERTIES: &'static [Property] = &[Property::text("Algorithm"), Property::number("Mended", 0)];
     const QUORUM_CAPABLE: bool = true;
 
     fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Subtle { context, has_won: AtomicBool::new(false) })
+        Ok(FlawedAlgorithm { context, has_won: AtomicBool::new(false) })
     }
 
     fn arbitrate(&self, _: QuorumLost) -> Result<(), Failure> {
@@ -144,7 +144,7 @@ fn require(is_done: bool) -> Result<(), Failure> {
 /// What the seeds and the exhaustive search find. No call is held up, so the stories need no fault but those of owners.
 #[track_caller]
 fn check_found(name: &str, invariant: Invariant) -> [Finding; 2] {
-    let flawed = Algorithm::of::<Subtle>().set("Algorithm", name);
+    let flawed = Algorithm::of::<FlawedAlgorithm>().set("Algorithm", name);
     let faults = Faults { max_pause_ms: Some(0), ..Faults::default() };
     let options = Options { seeds: 0..300, faults, ..Options::default() };
     let bounds = Bounds { contenders: 2, pauses: 0, max_runs: 1_000 };
@@ -156,7 +156,8 @@ fn check_found(name: &str, invariant: Invariant) -> [Finding; 2] {
     let findings = findings.map(|finding| finding.expect("the flaw is found"));
     for finding in &findings {
         assert_eq!(finding.violation.invariant, invariant, "{finding:#?}");
-        let report = scenario::run(&finding.scenario, &[Library::from_type::<Subtle>()], Duration::from_secs(60));
+        let report =
+            scenario::run(&finding.scenario, &[Library::from_type::<FlawedAlgorithm>()], Duration::from_secs(60));
         assert_eq!(report.verdict, Verdict::Passed, "{}{:#?}", finding.scenario, report.failures);
     }
     findings

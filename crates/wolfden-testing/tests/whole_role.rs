@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use resapi::{Context, Failure, Progress, Property, ResourceType};
-use wolfden_testing::{Called, Cluster, EntryPoint, Fault, seeds};
+use wolfden_testing::{Cluster, EntryPoint, Fault, RecordedCall, seeds};
 
 use crate::c_libraries::quorum_library;
 use crate::{RESOURCE_FAILED, failure_of};
@@ -192,7 +192,7 @@ fn arbitrate_of_the_type_under_test_decides_who_has_the_witness() {
     cluster.witness("Q");
     cluster.fault("Q", EntryPoint::Arbitrate, Fault::Fail(170));
     cluster.kill("n1");
-    let is_called = |cluster: &Cluster, entry| cluster.calls("Q").contains(&Called { node: "n2".into(), entry });
+    let is_called = |cluster: &Cluster, entry| cluster.calls("Q").contains(&RecordedCall { node: "n2".into(), entry });
     cluster.until("n2 has not arbitrated", |cluster| is_called(cluster, "Arbitrate"));
     cluster.pass(Duration::from_secs(120));
     assert!(!is_called(&cluster, "Online"), "{}", cluster.log());

@@ -39,7 +39,7 @@ fn legacy_command_lines_match_the_golden_log() {
     let mut transcript = String::new();
     let fake = FakeBackend::new();
     fake.set_log_path(folder.path().join("log/cluster.log"));
-    for LegacyLine { line, compatibility: standing, .. } in LINES.iter().filter(is_runnable) {
+    for LegacyLine { line, compatibility, .. } in LINES.iter().filter(is_runnable) {
         if to_current_syntax(split_args(line).into_iter().map(Into::into).collect()).is_ok() {
             let args = split_args(line);
             let args: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -53,7 +53,7 @@ fn legacy_command_lines_match_the_golden_log() {
             let lines: Vec<&str> = output.lines().collect();
             let is_refused = lines.iter().skip(1).any(|line| line.starts_with('['));
             let is_expected = REFUSED.contains(line);
-            assert!(*standing != Compatibility::Same || is_refused == is_expected, "{output}");
+            assert!(*compatibility != Compatibility::Same || is_refused == is_expected, "{output}");
             transcript.extend(lines.iter().take(MAX_LINES).map(|line| format!("{line}\n")));
             if lines.len() > MAX_LINES {
                 transcript.push_str("...\n");

@@ -11,7 +11,7 @@ use super::ImportErrorKind;
 use super::history::{Event, Fact, LogWarning, Membership, Occurrence};
 use super::log_line::{LineText, TimedLine};
 use super::log_names::{LogNames, NodeRef};
-use super::log_patterns::{Match, Meaning, Patterns};
+use super::log_patterns::{LineKind, Match, Patterns};
 use super::merge::MergedInput;
 use super::reconcile::{NodeViews, Report};
 use crate::findings::{Findings, Treatment};
@@ -151,7 +151,7 @@ impl<'a> Log<'a> {
         if let Some(found) = &found {
             names.learn(found, self.writers.last());
         }
-        match found.filter(|found| found.meaning != Meaning::Names) {
+        match found.filter(|found| found.line_kind != LineKind::Names) {
             Some(found) => self.recognized.push((line, found)),
             None if matches!(parts.level, "WARN" | "ERR") => self.warnings.push(line),
             None => {}
@@ -220,30 +220,30 @@ fn interpret(found: &Match<'_>, writer: Option<&str>, names: &LogNames) -> Optio
         let (from, to) = (found.state("from")?.to_owned(), found.state("to")?.to_owned());
         Some(Fact::State { kind, name: object(kind, placeholder)?, from, to })
     };
-    let fact = match found.meaning {
-        Meaning::ResourceState => state(Kind::Resource, "resource")?,
-        Meaning::GroupState => state(Kind::Group, "group")?,
-        Meaning::Move => {
+    let fact = match found.line_kind {
+        LineKind::ResourceState => state(Kind::Resource, "resource")?,
+        LineKind::GroupState => state(Kind::Group, "group")?,
+        LineKind::Move => {
             let to = node()?;
             // A node that takes over the group of one that is down gives its own name for both.
             let from = names.node_in(found, "from_node", "from_id").filter(|from| *from != to);
             Fact::Owner { group: object(Kind::Group, "group")?, from, to }
         }
-        Meaning::View => return Some(interpret_view(found, names)),
-        Meaning::Member(state) => Fact::Member { node: node()?, state },
-        Meaning::OwnService(state) => match writer {
+        LineKind::View => return Some(interpret_view(found, names)),
+        LineKind::Member(state) => Fact::Member { node: node()?, state },
+        LineKind::OwnService(state) => match writer {
             Some(writer) => Fact::Member { node: writer.to_owned(), state },
             None => Fact::Occurrence { occurrence: Occurrence::SERVICE_ENDED, name: None },
         },
-        Meaning::Paused(is_paused) => Fact::Paused { node: node()?, is_paused },
-        Meaning::Quorum(is_held) => Fact::Quorum { is_held },
+        LineKind::Paused(is_paused) => Fact::Paused { node: node()?, is_paused },
+        LineKind::Quorum(is_held) => Fact::Quorum { is_held },
         // Id 0 is the witness.
-        Meaning::Voters => {
+        LineKind::Voters => {
             Fact::Voters(found.ids("voters").map(|id| (id != 0).then(|| names.node(&NodeRef::Id(id)))).collect())
         }
-        Meaning::Vote(has_vote) => Fact::Vote { node: node(), has_vote },
-        Meaning::WitnessHost => Fact::WitnessHost { node: node()? },
-        Meaning::Occurs(occurrence) => {
+        LineKind::Vote(has_vote) => Fact::Vote { node: node(), has_vote },
+        LineKind::WitnessHost => Fact::WitnessHost { node: node()? },
+        LineKind::Occurs(occurrence) => {
             let name = match occurrence.kind {
                 Kind::Resource => object(Kind::Resource, "resource"),
                 Kind::Group => object(Kind::Group, "group"),
@@ -257,7 +257,7 @@ fn interpret(found: &Match<'_>, writer: Option<&str>, names: &LogNames) -> Optio
             };
             Fact::Occurrence { occurrence, name }
         }
-        Meaning::Names => return None,
+        LineKind::Names => return None,
     };
     Some(vec![fact])
 }

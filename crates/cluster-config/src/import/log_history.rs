@@ -14,7 +14,7 @@ use cluster_api::Guid;
 use cluster_api::codes::events::RCM_RESOURCE_FAILURE;
 use cluster_api::rpc::Kind;
 use cluster_engine::state::model::dependency::Expression;
-use cluster_engine::{Activity, Standing};
+use cluster_engine::{Activity, MembershipPhase};
 use cluster_view::history::{
     self as record, History, HistoryBuilder, Member, MemberState, NodeReport, Process, Record, Replicated, Role,
     RoleResource, Version,
@@ -406,7 +406,7 @@ impl<'a> Converter<'a> {
             Membership::Up => {
                 self.start_service(node);
                 if self.without_quorum.remove(node) {
-                    self.record_standing(node, Standing::Member);
+                    self.record_phase(node, MembershipPhase::Member);
                 }
             }
             Membership::Stopped | Membership::Terminated if !is_seen_later => {
@@ -431,7 +431,7 @@ impl<'a> Converter<'a> {
         }
         let is_change = if is_held { self.without_quorum.remove(node) } else { self.without_quorum.insert(node) };
         if is_change {
-            self.record_standing(node, if is_held { Standing::Member } else { Standing::NoQuorum });
+            self.record_phase(node, if is_held { MembershipPhase::Member } else { MembershipPhase::NoQuorum });
         }
         if is_held {
             // The cluster goes on to log who is missing from it.
@@ -549,9 +549,9 @@ impl<'a> Converter<'a> {
         });
     }
 
-    fn record_standing(&mut self, node: &str, standing: Standing) {
+    fn record_phase(&mut self, node: &str, phase: MembershipPhase) {
         let report = NodeReport {
-            standing,
+            phase,
             lineage: Default::default(),
             is_forced: false,
             is_leaving: false,

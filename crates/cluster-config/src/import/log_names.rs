@@ -13,7 +13,7 @@ use cluster_api::rpc::Kind;
 use cluster_engine::state::properties::common;
 
 use super::history::{KnownState, Membership, Occurrence};
-use super::log_patterns::{Match, Meaning};
+use super::log_patterns::{LineKind, Match};
 use super::merge::{MergedInput, UNKNOWN_TYPE, ids_and_names};
 use super::reconcile::Report;
 use super::sanitize_names::sanitize;
@@ -81,7 +81,7 @@ impl LogNames {
             resource.group = group.clone().or(resource.group.take());
             resource.type_name = found.get("type").map(str::to_owned).or(resource.type_name.take());
         }
-        if let (Meaning::Names, Some(group), Some(node)) = (found.meaning, &group, found.get("node")) {
+        if let (LineKind::Names, Some(group), Some(node)) = (found.line_kind, &group, found.get("node")) {
             self.first_owners.insert(group.clone(), self.object(Kind::Node, node));
         }
         self.groups.extend(group);
@@ -112,7 +112,7 @@ impl LogNames {
 
     /// Notes the nodes that a line removes, for [`LogNames::guess_ids`].
     pub(super) fn note_removals(&mut self, at: Time, writer: Option<&NodeRef>, found: &Match<'_>) {
-        let named = found.get("node").filter(|_| found.meaning == Meaning::Member(Membership::Removed));
+        let named = found.get("node").filter(|_| found.line_kind == LineKind::Member(Membership::Removed));
         let named = named.map(|name| NodeRef::Name(self.object(Kind::Node, name)));
         for node in found.ids("downers").map(NodeRef::Id).chain(named) {
             self.removals.entry(writer.cloned()).or_default().insert((at, node));

@@ -17,14 +17,14 @@
 use super::history::{Membership, Occurrence};
 use super::log_line::LineText;
 
-use Meaning::{GroupState, Member, Move, Names, Occurs, OwnService, Quorum, ResourceState, WitnessHost};
+use LineKind::{GroupState, Member, Move, Names, Occurs, OwnService, Quorum, ResourceState, WitnessHost};
 
 /// Maximum length of what a placeholder stands for, in bytes. It bounds the backtracking.
 const MAX_CAPTURE_BYTES: usize = 300;
 
 /// What a line says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Meaning {
+pub(super) enum LineKind {
     ResourceState,
     GroupState,
     Move,
@@ -45,7 +45,7 @@ pub(super) enum Meaning {
     Names,
 }
 
-type Table = &'static [(&'static str, Meaning)];
+type Table = &'static [(&'static str, LineKind)];
 
 /// Wolfden's own sentences. All but those about the logging node come from the replicated state.
 #[rustfmt::skip]
@@ -68,13 +68,13 @@ const WOLFDEN: Table = &[
     ("Node '{node}' is in quarantine", Member(Membership::Quarantined)),
     ("Cluster node '{node}' has left the isolated state", Occurs(Occurrence::ISOLATION_ENDED)),
     ("Node '{node}' was evicted.", Occurs(Occurrence::EVICTED)),
-    ("Node '{node}' is paused.", Meaning::Paused(true)),
-    ("Node '{node}' is resumed.", Meaning::Paused(false)),
+    ("Node '{node}' is paused.", LineKind::Paused(true)),
+    ("Node '{node}' is resumed.", LineKind::Paused(false)),
     ("The drain of node '{node}' failed", Occurs(Occurrence::DRAIN_FAILED)),
-    ("[QUORUM] node '{node}' has a vote now", Meaning::Vote(true)),
-    ("[QUORUM] node '{node}' has no vote now", Meaning::Vote(false)),
-    ("[QUORUM] the {_} has a vote now", Meaning::Vote(true)),
-    ("[QUORUM] the {_} has no vote now", Meaning::Vote(false)),
+    ("[QUORUM] node '{node}' has a vote now", LineKind::Vote(true)),
+    ("[QUORUM] node '{node}' has no vote now", LineKind::Vote(false)),
+    ("[QUORUM] the {_} has a vote now", LineKind::Vote(true)),
+    ("[QUORUM] the {_} has no vote now", LineKind::Vote(false)),
     (" votes on node '{node}', epoch ", WitnessHost),
     ("Starting the Cluster service: node {own_id} '{own_node}', ", Occurs(Occurrence::SERVICE_STARTED)),
     ("[CS] the Cluster service has stopped", OwnService(Membership::Stopped)),
@@ -132,8 +132,8 @@ const WINDOWS: Table = &[
     ("Clustered role '{group}' has exceeded its failover threshold", Occurs(Occurrence::FAILOVER_REFUSED)),
     ("failed to bring clustered {_} '{group}' completely online or offline", Occurs(Occurrence::GROUP_INCOMPLETE)),
     // Membership. A view that is only proposed is none.
-    ("New View is <ViewChanged joiners=({joiners}) downers=({downers}) newView={_} oldView={_}({old_view})", Meaning::View),
-    ("New View is <ViewChanged joiners=({joiners}) downers=({downers})", Meaning::View),
+    ("New View is <ViewChanged joiners=({joiners}) downers=({downers}) newView={_} oldView={_}({old_view})", LineKind::View),
+    ("New View is <ViewChanged joiners=({joiners}) downers=({downers})", LineKind::View),
     ("New join with n{id}: stage: 'Join Succeeded'", Member(Membership::Up)),
     ("New join with n{id}: stage: '{_}' status (", Occurs(Occurrence::JOIN_FAILED)),
     ("Cluster node '{node}' was removed from the active failover cluster membership", Member(Membership::Removed)),
@@ -171,7 +171,7 @@ const WINDOWS: Table = &[
     ("(status = 5925)", Quorum(false)),
     ("regained quorum", Quorum(true)),
     ("quorum is arbitrated by node {id}", WitnessHost),
-    ("<QuorumConfig {_} weights='({voters})", Meaning::Voters),
+    ("<QuorumConfig {_} weights='({voters})", LineKind::Voters),
     ("One off quorum (", Occurs(Occurrence::WITNESS_NEEDED)),
     (") is better than proposed tag (", Occurs(Occurrence::WITNESS_NEWER)),
     ("does not have the latest copy of cluster configuration data", Occurs(Occurrence::WITNESS_NEWER)),
@@ -199,7 +199,7 @@ pub(super) struct Patterns {
 /// A line that was understood.
 #[derive(Clone, Debug)]
 pub(super) struct Match<'a> {
-    pub(super) meaning: Meaning,
+    pub(super) line_kind: LineKind,
     /// It is one of Wolfden's sentences, which state what the cluster agreed on and not one node's view.
     pub(super) is_agreed: bool,
     captures: Vec<(&'static str, &'a str)>,
@@ -208,7 +208,7 @@ pub(super) struct Match<'a> {
 struct Pattern {
     start: &'static str,
     placeholders: Vec<Placeholder>,
-    meaning: Meaning,
+    line_kind: LineKind,
     is_agreed: bool,
 }
 
@@ -269,7 +269,7 @@ impl<'a> Match<'a> {
 }
 
 impl Pattern {
-    fn new(template: &'static str, meaning: Meaning, is_agreed: bool) -> Pattern {
+    fn new(template: &'static str, line_kind: LineKind, is_agreed: bool) -> Pattern {
         let mut parts = template.split(['{', '}']);
         let start = parts.next().unwrap_or_default();
         let mut placeholders = Vec::new();
@@ -284,7 +284,7 @@ impl Pattern {
             };
             placeholders.push(Placeholder { name, syntax, followed_by });
         }
-        Pattern { start, placeholders, meaning, is_agreed }
+        Pattern { start, placeholders, line_kind, is_agreed }
     }
 
     fn apply<'a>(&self, text: &'a str) -> Option<Match<'a>> {
@@ -293,7 +293,7 @@ impl Pattern {
             return None;
         }
         let captures = capture(&self.placeholders, text.split_once(self.start)?.1)?;
-        Some(Match { meaning: self.meaning, is_agreed: self.is_agreed, captures })
+        Some(Match { line_kind: self.line_kind, is_agreed: self.is_agreed, captures })
     }
 }
 

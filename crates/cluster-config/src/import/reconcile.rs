@@ -102,9 +102,9 @@ impl Verdict {
     }
 }
 
-/// What a node's log says about its own standing.
+/// What a node's log says about its own membership.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Sign<'a> {
+enum OwnEvent<'a> {
     Started,
     /// It joined, or saw another join.
     SawJoin,
@@ -119,7 +119,7 @@ enum Sign<'a> {
 /// The logs, arranged for judging removals.
 struct Evidence<'a> {
     /// By node, in order of time.
-    signs: BTreeMap<&'a str, Vec<(Time, Sign<'a>)>>,
+    own_events: BTreeMap<&'a str, Vec<(Time, OwnEvent<'a>)>>,
     /// By node: the last time at which the cluster agreed that it joined.
     last_joins: BTreeMap<&'a str, Time>,
     activity: &'a BTreeMap<String, Vec<Time>>,
@@ -127,14 +127,16 @@ struct Evidence<'a> {
 
 impl<'a> Evidence<'a> {
     fn new(reports: &'a [Report], activity: &'a BTreeMap<String, Vec<Time>>) -> Evidence<'a> {
-        let mut evidence = Evidence { signs: BTreeMap::new(), last_joins: BTreeMap::new(), activity };
+        let mut evidence = Evidence { own_events: BTreeMap::new(), last_joins: BTreeMap::new(), activity };
         for report in reports {
             let event = &report.event;
             if let (Fact::Member { node, state: Membership::Up }, true) = (&event.fact, report.is_agreed) {
                 evidence.last_joins.insert(node, event.at);
             }
-            if let Some((writer, sign)) = event.node.as_deref().zip(Sign::of(report)).filter(|_| report.is_first_hand) {
-                evidence.signs.entry(writer).or_default().push((event.at, sign));
+            if let Some((writer, own_event)) =
+                event.node.as_deref().zip(OwnEvent::of(report)).filter(|_| report.is_first_hand)
+            {
+                evidence.own_events.entry(writer).or_default().push((event.at, own_event));
             }
         }
         evidence
@@ -151,12 +153,14 @@ impl<'a> Evidence<'a> {
         let reporter_lost = self.loses_quorum(reporter, at);
         let is_covered = self.activity.get(node).and_then(|times| times.first()).is_some_and(|first| *first <= at);
         let (node_won, reporter_won) =
-            (self.shows(node, at, Sign::WonWitness), self.shows(reporter, at, Sign::WonWitness));
+            (self.shows(node, at, OwnEvent::WonWitness), self.shows(reporter, at, OwnEvent::WonWitness));
         // An excerpt may end early. A node that took part in the split was running all the same.
-        let took_part = self.shows(node, at, Sign::Removed(reporter)) || (node_won && reporter_lost);
+        let took_part = self.shows(node, at, OwnEvent::Removed(reporter)) || (node_won && reporter_lost);
         let is_running = self.logs_on(node, at) || (took_part && !self.has_ended(node, at));
         let is_confirmed = reporter_won
-            || [Sign::LostQuorum, Sign::Stopped, Sign::Terminated].into_iter().any(|sign| self.shows(node, at, sign))
+            || [OwnEvent::LostQuorum, OwnEvent::Stopped, OwnEvent::Terminated]
+                .into_iter()
+                .any(|own_event| self.shows(node, at, own_event))
             || self.last_joins.get(node.as_str()).is_some_and(|joined| *joined > at);
         Some(match is_running {
             false if reporter_lost && !is_covered => Verdict::ReporterLost,
@@ -167,69 +171,77 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// A node's signs up to a time, newest first, and those after it within [`SPLIT_MS`], oldest first.
-    fn signs_around(
+    /// A node's own events up to a time, newest first, and those after it within [`SPLIT_MS`], oldest first.
+    fn own_events_around(
         &self,
         node: &str,
         at: Time,
-    ) -> (impl Iterator<Item = (Time, Sign<'a>)>, impl Iterator<Item = (Time, Sign<'a>)>) {
-        let signs = self.signs.get(node).map_or(&[][..], Vec::as_slice);
-        let (before, after) = signs.split_at(signs.partition_point(|(time, _)| *time <= at));
+    ) -> (impl Iterator<Item = (Time, OwnEvent<'a>)>, impl Iterator<Item = (Time, OwnEvent<'a>)>) {
+        let own_events = self.own_events.get(node).map_or(&[][..], Vec::as_slice);
+        let (before, after) = own_events.split_at(own_events.partition_point(|(time, _)| *time <= at));
         (before.iter().rev().copied(), after.iter().copied().take_while(move |(time, _)| time.0 <= at.0 + SPLIT_MS))
     }
 
-    /// Whether the node shows this sign in the split around `at`, which a join or a start bounds on either side.
-    fn shows(&self, node: &str, at: Time, wanted: Sign<'_>) -> bool {
-        let is_in_split = |(time, sign): &(Time, Sign<'a>)| {
-            !matches!(sign, Sign::Started | Sign::SawJoin) && time.0 + SPLIT_MS >= at.0
+    /// Whether the node shows this event in the split around `at`, which a join or a start bounds on either side.
+    fn shows(&self, node: &str, at: Time, wanted: OwnEvent<'_>) -> bool {
+        let is_in_split = |(time, own_event): &(Time, OwnEvent<'a>)| {
+            !matches!(own_event, OwnEvent::Started | OwnEvent::SawJoin) && time.0 + SPLIT_MS >= at.0
         };
-        let (before, after) = self.signs_around(node, at);
-        before.take_while(is_in_split).chain(after.take_while(is_in_split)).any(|(_, sign)| sign == wanted)
+        let (before, after) = self.own_events_around(node, at);
+        before.take_while(is_in_split).chain(after.take_while(is_in_split)).any(|(_, own_event)| own_event == wanted)
     }
 
     /// Whether the service that was a member has ended by then, according to its own log.
     fn has_ended(&self, node: &str, at: Time) -> bool {
-        let last = self.signs_around(node, at).0.find(|(_, sign)| !matches!(sign, Sign::Removed(_) | Sign::LostQuorum));
-        matches!(last, Some((_, Sign::Started | Sign::Stopped | Sign::Terminated)))
+        let last = self
+            .own_events_around(node, at)
+            .0
+            .find(|(_, own_event)| !matches!(own_event, OwnEvent::Removed(_) | OwnEvent::LostQuorum));
+        matches!(last, Some((_, OwnEvent::Started | OwnEvent::Stopped | OwnEvent::Terminated)))
     }
 
     /// Whether the service that was a member writes a line soon after `at`.
     fn logs_on(&self, node: &str, at: Time) -> bool {
         let times = self.activity.get(node).map_or(&[][..], Vec::as_slice);
         let Some(next) = times.get(times.partition_point(|time| *time < at)) else { return false };
-        let mut signs = self.signs_around(node, at).1;
-        let first_sign = signs.find(|(_, sign)| !matches!(sign, Sign::GainedQuorum | Sign::SawJoin));
-        let is_new_service =
-            first_sign.is_some_and(|(time, sign)| sign == Sign::Started && time.0 <= next.0 + STARTUP_MS);
+        let mut own_events = self.own_events_around(node, at).1;
+        let first_event =
+            own_events.find(|(_, own_event)| !matches!(own_event, OwnEvent::GainedQuorum | OwnEvent::SawJoin));
+        let is_new_service = first_event
+            .is_some_and(|(time, own_event)| own_event == OwnEvent::Started && time.0 <= next.0 + STARTUP_MS);
         next.0 <= at.0 + SPLIT_MS && !is_new_service && !self.has_ended(node, at)
     }
 
     /// Whether the node has no quorum at `at`, or loses it through what it sees then.
     fn loses_quorum(&self, node: &str, at: Time) -> bool {
-        let outcome = |(time, sign): (Time, Sign<'a>)| match sign {
-            Sign::LostQuorum | Sign::Terminated => Some(true),
-            Sign::Started | Sign::SawJoin | Sign::WonWitness | Sign::GainedQuorum | Sign::Stopped => Some(false),
+        let outcome = |(time, own_event): (Time, OwnEvent<'a>)| match own_event {
+            OwnEvent::LostQuorum | OwnEvent::Terminated => Some(true),
+            OwnEvent::Started
+            | OwnEvent::SawJoin
+            | OwnEvent::WonWitness
+            | OwnEvent::GainedQuorum
+            | OwnEvent::Stopped => Some(false),
             // What follows a later removal is due to that one.
-            Sign::Removed(_) => (time.0 > at.0 + REGROUP_MS).then_some(false),
+            OwnEvent::Removed(_) => (time.0 > at.0 + REGROUP_MS).then_some(false),
         };
-        let (mut before, mut after) = self.signs_around(node, at);
+        let (mut before, mut after) = self.own_events_around(node, at);
         before.find_map(outcome) == Some(true) || after.find_map(outcome) == Some(true)
     }
 }
 
-impl Sign<'_> {
-    fn of(report: &Report) -> Option<Sign<'_>> {
+impl OwnEvent<'_> {
+    fn of(report: &Report) -> Option<OwnEvent<'_>> {
         let is_writer = |node: &String| report.event.node.as_ref() == Some(node);
         match &report.event.fact {
-            Fact::Member { state: Membership::Up, .. } => Some(Sign::SawJoin),
-            Fact::Member { node, state: Membership::Removed } => Some(Sign::Removed(node)),
-            Fact::Member { node, state: Membership::Stopped } if is_writer(node) => Some(Sign::Stopped),
-            Fact::Member { node, state: Membership::Terminated } if is_writer(node) => Some(Sign::Terminated),
-            Fact::Quorum { is_held } => Some(if *is_held { Sign::GainedQuorum } else { Sign::LostQuorum }),
+            Fact::Member { state: Membership::Up, .. } => Some(OwnEvent::SawJoin),
+            Fact::Member { node, state: Membership::Removed } => Some(OwnEvent::Removed(node)),
+            Fact::Member { node, state: Membership::Stopped } if is_writer(node) => Some(OwnEvent::Stopped),
+            Fact::Member { node, state: Membership::Terminated } if is_writer(node) => Some(OwnEvent::Terminated),
+            Fact::Quorum { is_held } => Some(if *is_held { OwnEvent::GainedQuorum } else { OwnEvent::LostQuorum }),
             // Wolfden says this of every new host, with or without a split.
-            Fact::WitnessHost { node } if is_writer(node) && !report.is_agreed => Some(Sign::WonWitness),
+            Fact::WitnessHost { node } if is_writer(node) && !report.is_agreed => Some(OwnEvent::WonWitness),
             Fact::Occurrence { occurrence, .. } => {
-                (*occurrence == Occurrence::SERVICE_STARTED).then_some(Sign::Started)
+                (*occurrence == Occurrence::SERVICE_STARTED).then_some(OwnEvent::Started)
             }
             Fact::Member { .. }
             | Fact::WitnessHost { .. }

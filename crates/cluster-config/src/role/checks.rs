@@ -38,7 +38,8 @@ impl Planner<'_> {
         mut values: Assignments,
     ) -> Assignments {
         values.retain(|(name, text)| {
-            let Some(message) = misfit(fields.iter().find(|field| same(&field.name, name)), name, text) else {
+            let Some(message) = describe_invalid_value(fields.iter().find(|field| same(&field.name, name)), name, text)
+            else {
                 return true;
             };
             self.plan.problems.push(RoleFinding { property: Some(name.clone()), ..finding(subject, part, message) });
@@ -178,7 +179,7 @@ impl Planner<'_> {
 }
 
 /// Why `text` cannot be the value of a field; `None` if it can, or if too little is known of the field.
-fn misfit(field: Option<&FieldView>, name: &str, text: &str) -> Option<String> {
+fn describe_invalid_value(field: Option<&FieldView>, name: &str, text: &str) -> Option<String> {
     if name.is_empty() || name.contains('=') || name.chars().chain(text.chars()).any(char::is_control) {
         return Some("Leave out control characters, and any equals sign in the name.".to_owned());
     }

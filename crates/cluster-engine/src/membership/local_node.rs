@@ -18,7 +18,7 @@ use crate::membership::lease::Contact;
 use crate::membership::terminate_grace;
 use crate::outbox::Outbox;
 use crate::state::{Command, Node, NodeCommand, NodeState, Resource};
-use crate::{Change, Component, Standing, quorum};
+use crate::{Change, Component, MembershipPhase, quorum};
 
 /// This node's own lease and membership status.
 #[derive(Clone, Debug, Default)]
@@ -73,13 +73,13 @@ impl LocalMembership {
         self.is_in_grace
     }
 
-    pub(crate) fn standing(&self, cx: &Context) -> Standing {
+    pub(crate) fn phase(&self, cx: &Context) -> MembershipPhase {
         match (self.is_in_grace, self.has_lease) {
-            (true, _) => Standing::InGrace,
-            (false, true) if cx.is_member() => Standing::Member,
-            (false, true) => Standing::Joining,
-            (false, false) if self.lapsed_at.is_some() => Standing::NoQuorum,
-            (false, false) => Standing::Starting,
+            (true, _) => MembershipPhase::InGrace,
+            (false, true) if cx.is_member() => MembershipPhase::Member,
+            (false, true) => MembershipPhase::Joining,
+            (false, false) if self.lapsed_at.is_some() => MembershipPhase::NoQuorum,
+            (false, false) => MembershipPhase::Starting,
         }
     }
 

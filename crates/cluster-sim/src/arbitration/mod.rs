@@ -35,7 +35,7 @@ pub use self::consequence::{CONSEQUENCE_RUNS, Consequence};
 pub use self::exhaustive::{Bounds, Coverage};
 pub use self::handovers::MAX_HANDOVERS;
 pub use self::limits::{Limits, MAX_DRIFT_PPM};
-pub use self::seeds::{Faults, Options, SeedResult, Spread, TestReport};
+pub use self::seeds::{Faults, Options, Percentiles, SeedResult, TestReport};
 pub use self::shrink::Finding;
 pub use self::story::{
     Action, Attempt, CallFault, DEFAULT_TIME_MAX_MS, DeviceCall, Invariant, LogLine, Outcome, Step, Story, Violation,

@@ -91,14 +91,14 @@ pub struct TestReport {
     pub broken: BTreeMap<&'static str, usize>,
     pub finding: Option<Finding>,
     /// From the owner's death, at which the others begin, until one wins; in the runs that have no other fault.
-    pub takeover: Option<Spread>,
+    pub takeover: Option<Percentiles>,
     /// The greatest [`super::Outcome::longest_stale_ms`].
     pub longest_stale_ms: u64,
 }
 
 /// A sample of times. The percentiles are by nearest rank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct Spread {
+pub struct Percentiles {
     pub count: usize,
     pub median_ms: u64,
     pub p99_ms: u64,
@@ -154,7 +154,7 @@ impl Algorithm {
         let mut times: Vec<u64> = results.iter().filter_map(|result| result.takeover_ms).collect();
         times.sort_unstable();
         let percentile = |percent: usize| times[(times.len() * percent).div_ceil(100) - 1];
-        let takeover = times.last().map(|max_ms| Spread {
+        let takeover = times.last().map(|max_ms| Percentiles {
             count: times.len(),
             median_ms: percentile(50),
             p99_ms: percentile(99),

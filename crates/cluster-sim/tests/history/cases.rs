@@ -25,7 +25,7 @@ fn steps(history: &History) -> Vec<String> {
     history.incidents.iter().flat_map(|incident| &incident.steps).map(|step| step.text.to_string()).collect()
 }
 
-fn assert_told(history: &History, step: &str) {
+fn assert_has_step(history: &History, step: &str) {
     assert!(steps(history).iter().any(|told| told == step), "no '{step}' in\n{}", describe(history));
 }
 
@@ -120,7 +120,7 @@ fn role_that_runs_on_both_sides_of_a_forced_quorum_is_told() {
     let steps = steps(&history);
     assert!(steps.iter().any(|step| step.contains("now ran twice, on n1 and n")), "{steps:#?}");
     assert!(!steps.iter().any(|step| step.contains("joined") || step.contains("removed n2")), "{steps:#?}");
-    assert_told(&history, "The forced cluster went on without n2 and n3.");
+    assert_has_step(&history, "The forced cluster went on without n2 and n3.");
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn cuts_that_lie_apart_are_steps_of_their_own() {
     assert_eq!(titles(&history), ["n1 was cut off from n2 and n3"]);
     let causes: Vec<u64> = history.incidents[0].causes.iter().map(|cause| cause.at - history.from).collect();
     assert_eq!(causes, [1_000, 1_400]);
-    assert_told(&history, "The link between n1 and n3 was cut.");
+    assert_has_step(&history, "The link between n1 and n3 was cut.");
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn thaw_is_one_incident() {
 fn service_that_ends_after_a_hang_says_why() {
     let Run { history, .. } = play("set ClusSvcHangTimeout 60\nafter 1s\nfreeze n3\nafter 65s\nthaw n3\nafter 10s");
     assert_eq!(titles(&history), ["n3 was frozen", "n3 was thawed"]);
-    assert_told(&history, "The service of n3 shut itself down: it was unresponsive for 65 s (HangRecoveryAction).");
+    assert_has_step(&history, "The service of n3 shut itself down: it was unresponsive for 65 s (HangRecoveryAction).");
 }
 
 #[test]
@@ -181,9 +181,9 @@ fn role_that_loses_a_provider_is_told_with_it() {
         resource App in Web depends ([A] or [B]) and [Disk]\nonline Web\nbegin\n";
     let Run { history, .. } = play_checked(&format!("{setup}offline Disk\nafter 5s\n"));
     assert_eq!(history.incidents[0].kind, IncidentKind::Policy);
-    assert_told(&history, "The cluster stopped Web on n1: App depends on Disk, which is not wanted online.");
+    assert_has_step(&history, "The cluster stopped Web on n1: App depends on Disk, which is not wanted online.");
     let Run { history, .. } = play_checked(&format!("{setup}offline A\nafter 5s\noffline B\nafter 5s\n"));
-    assert_told(&history, "The cluster stopped Web on n1: App depends on A or B, none of which is wanted online.");
+    assert_has_step(&history, "The cluster stopped Web on n1: App depends on A or B, none of which is wanted online.");
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn preemption_is_a_step_of_the_failover_that_needs_it() {
     );
     assert_eq!(titles(&history), ["n2 was killed"]);
     assert_eq!(history.incidents[0].roles, ["Large", "Small"]);
-    assert_told(&history, "The cluster stopped Small on n1: Large has a higher priority, and needs the memory.");
+    assert_has_step(&history, "The cluster stopped Small on n1: Large has a higher priority, and needs the memory.");
 }
 
 #[test]

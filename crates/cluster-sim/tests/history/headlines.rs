@@ -3,10 +3,10 @@
 use cluster_view::history::{Headline, HeadlineSeverity, History, format_duration};
 
 use super::subjects::{Subject, sentences};
-use super::truth::{Moment, Node, Role, Service, Truth, Verdict, require};
+use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
 
 /// Checks the headline at one time.
-pub(super) fn check(history: &History, truth: &Truth, at: u64) -> Verdict {
+pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict {
     let headline = history.headline_at(at).ok_or("there is no headline")?;
     let text = headline.text.to_string();
     for sentence in sentences(&headline.title).chain(sentences(&text)) {

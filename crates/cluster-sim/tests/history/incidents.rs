@@ -3,7 +3,7 @@
 use cluster_view::history::{History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration};
 
 use super::subjects::{Subject, sentences};
-use super::truth::{LAG_MS, Moment, Node, Role, Service, Truth, Verdict, require};
+use super::truth::{GroundTruth, LAG_MS, Moment, Node, Role, Service, Verdict, require};
 
 /// Faults of one kind are told in one step if they lie this close together.
 const SAME_STEP_MS: u64 = 200;
@@ -11,13 +11,13 @@ const SAME_STEP_MS: u64 = 200;
 const MAX_STEPS: usize = 40;
 
 /// Checks all that is told from `since` on.
-pub(super) fn check(history: &History, truth: &Truth, since: u64) -> Verdict {
+pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     for incident in &history.incidents {
         let end = incident.to.unwrap_or(history.to);
         for step in incident.steps.iter().filter(|step| step.at >= since) {
-            let told = Told { history, truth, incident, step, end };
+            let check = StepCheck { history, truth, incident, step, end };
             for sentence in sentences(&step.text.to_string()) {
-                let is_true = told.is_true(sentence);
+                let is_true = check.is_true(sentence);
                 require(is_true == Some(true), || format!("incident: '{sentence}' at {} is {is_true:?}", step.at))?;
             }
         }
@@ -29,7 +29,7 @@ pub(super) fn check(history: &History, truth: &Truth, since: u64) -> Verdict {
     check_faults(history, truth, since)
 }
 
-fn check_heading(incident: &Incident, truth: &Truth, end: u64) -> Verdict {
+fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict {
     let has_lost_quorum = truth.during(incident.from, end).iter().any(|moment| !moment.has_quorum());
     let says_so = incident.is_quorum_lost || incident.summary.contains("quorum was lost");
     require(has_lost_quorum || !says_so, || format!("incident: quorum was not lost in {incident:?}"))?;
@@ -49,7 +49,7 @@ fn check_heading(incident: &Incident, truth: &Truth, end: u64) -> Verdict {
 }
 
 /// Each outage belongs to an incident that names its role, and the node that was lost under it.
-fn check_outages(history: &History, truth: &Truth, since: u64) -> Verdict {
+fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     for (lane, outage) in history.roles.iter().flat_map(|lane| lane.outages.iter().map(move |outage| (lane, outage))) {
         let Some(first) = history.incidents.first().filter(|_| outage.from >= since) else { continue };
         let Some(incident) = history.incidents.iter().find(|incident| incident.number == outage.incident) else {
@@ -72,7 +72,7 @@ fn check_outages(history: &History, truth: &Truth, since: u64) -> Verdict {
 }
 
 /// Each death, freeze and loss of quorum is in an incident.
-fn check_faults(history: &History, truth: &Truth, since: u64) -> Verdict {
+fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     let around = |at: u64| history.incidents.iter().filter(move |i| i.from <= at && i.to.is_none_or(|to| at <= to));
     for pair in truth.during(since, history.to).windows(2) {
         let (at, nodes) = (pair[1].at, pair[0].members().filter_map(|node| Some((node, pair[1].node(&node.name)?))));
@@ -109,20 +109,20 @@ fn has_died(before: &Node, after: &Node) -> bool {
     has_ended(before, after) && (after.service != Service::Down || !after.is_leaving)
 }
 
-fn changed_nodes(truth: &Truth, from: u64, to: u64, is_meant: impl Fn(&Node, &Node) -> bool) -> Vec<&String> {
+fn changed_nodes(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Node, &Node) -> bool) -> Vec<&String> {
     let pairs = truth.during(from - LAG_MS, to).windows(2);
     let nodes = pairs.flat_map(|pair| pair[0].nodes.iter().filter_map(|node| Some((node, pair[1].node(&node.name)?))));
     nodes.filter(|(before, after)| is_meant(before, after)).map(|(node, _)| &node.name).collect()
 }
 
 /// Roles may be renamed, so all names that they had count.
-fn roles_where(truth: &Truth, from: u64, to: u64, is_meant: impl Fn(&Role) -> bool) -> Vec<&String> {
+fn roles_where(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Role) -> bool) -> Vec<&String> {
     let roles = truth.during(from - LAG_MS, to).iter().flat_map(|moment| &moment.roles);
     roles.filter(|role| is_meant(role)).map(|role| &role.name).collect()
 }
 
 /// Checks `Web moved to n1 and Hello to n2`; `None` if the clause is not about moves.
-fn are_moves_true(clause: &str, verb: &str, truth: &Truth, from: u64, to: u64) -> Option<bool> {
+fn are_moves_true(clause: &str, verb: &str, truth: &GroundTruth, from: u64, to: u64) -> Option<bool> {
     let clause = clause.contains(&format!("{verb} to ")).then(|| clause.replace(verb, ""))?;
     let owned_by = |nodes: &str| {
         roles_where(truth, from, to, |role| {
@@ -142,15 +142,15 @@ fn are_moves_true(clause: &str, verb: &str, truth: &Truth, from: u64, to: u64) -
 }
 
 /// A step. It may also tell what followed it, up to the `end` of its incident.
-struct Told<'a> {
+struct StepCheck<'a> {
     history: &'a History,
-    truth: &'a Truth,
+    truth: &'a GroundTruth,
     incident: &'a Incident,
     step: &'a IncidentStep,
     end: u64,
 }
 
-impl Told<'_> {
+impl StepCheck<'_> {
     /// `None`: the sentence is not understood.
     fn is_true(&self, sentence: &str) -> Option<bool> {
         // The reason for a failure is the resource's own text.

@@ -4,7 +4,7 @@ use cluster_view::history::{
     History, NodeStatus, Outage, QuorumSpan, QuorumStatus, RoleLane, RoleSpan, RoleStatus, WITNESS, WitnessStatus,
 };
 
-use super::truth::{LAG_MS, Moment, Node, Role, Service, Truth, Verdict, require};
+use super::truth::{GroundTruth, LAG_MS, Moment, Node, Role, Service, Verdict, require};
 
 /// The span that holds at a time.
 macro_rules! span_at {
@@ -24,7 +24,7 @@ pub(super) fn changes(history: &History) -> Vec<u64> {
 }
 
 /// Checks all lanes at one time.
-pub(super) fn check(history: &History, truth: &Truth, at: u64) -> Verdict {
+pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict {
     truth.check_at(at, |moment| {
         let has_lane = |node: &Node| history.node(&node.name).is_some_and(|lane| span_at!(lane.spans, at).is_some());
         require(moment.members().all(has_lane), || "a node has no lane".to_owned())?;
@@ -143,7 +143,7 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
 }
 
 /// Checks that an outage begins where the role served and ends where it serves again.
-pub(super) fn check_outage(lane: &RoleLane, outage: &Outage, truth: &Truth) -> Verdict {
+pub(super) fn check_outage(lane: &RoleLane, outage: &Outage, truth: &GroundTruth) -> Verdict {
     let serves = |node: &String, from, to| {
         truth
             .during(from, to)

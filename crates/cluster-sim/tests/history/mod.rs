@@ -25,7 +25,7 @@ use cluster_sim::world::ObservationPoint;
 use cluster_sim::{Sabotage, World};
 use cluster_view::history::History;
 
-use self::truth::{LAG_MS, Truth, Verdict};
+use self::truth::{GroundTruth, LAG_MS, Verdict};
 
 /// Spread evenly over the kinds of storms.
 const STORMS: u64 = 500;
@@ -33,7 +33,7 @@ const STORMS: u64 = 500;
 const CHANGES_PER_REQUEST: usize = 40;
 
 /// Checks every statement of a history about the time from `since` on.
-fn check(history: &History, truth: &Truth, since: u64) -> Verdict {
+fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     let of_truth = truth.during(since, history.to).iter().map(|moment| moment.at + LAG_MS);
     let of_history = lanes::changes(history).into_iter().chain(history.headlines.iter().map(|headline| headline.from));
     let times: BTreeSet<u64> =
@@ -52,7 +52,7 @@ fn check(history: &History, truth: &Truth, since: u64) -> Verdict {
 /// Follows a world, and checks its history again and again.
 #[derive(Default)]
 struct Checker {
-    truth: Truth,
+    truth: GroundTruth,
     /// The time up to which it has checked, and the number of moments then.
     checked: (u64, usize),
     /// The first false statement, and the history that made it.
@@ -92,7 +92,7 @@ impl Checker {
 struct Run {
     world: World,
     history: History,
-    truth: Truth,
+    truth: GroundTruth,
     error: Option<String>,
 }
 

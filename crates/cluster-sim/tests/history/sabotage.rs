@@ -1,7 +1,7 @@
 //! Readers that make the usual mistakes, each of which the check against the truth has to catch.
 
 use cluster_view::history::{
-    Activity, Fact, History, HistoryBuilder, NodeStatus, Process, Record, Replicated, RoleStatus, Standing, Text,
+    Activity, Fact, History, HistoryBuilder, MembershipPhase, NodeStatus, Process, Record, Replicated, RoleStatus, Text,
 };
 
 use super::{check, play_checked};
@@ -94,7 +94,7 @@ fn reader_that_counts_a_starting_resource_as_serving_is_caught() {
 fn reader_that_takes_one_nodes_loss_of_quorum_for_that_of_all_is_caught() {
     assert_records_caught("node lane", |records| {
         let copies = records.iter().flat_map(|record| match &record.fact {
-            Fact::Node { report, .. } if report.standing == Standing::NoQuorum => {
+            Fact::Node { report, .. } if report.phase == MembershipPhase::NoQuorum => {
                 let copy = |node: &str| Record {
                     at: record.at,
                     fact: Fact::Node { node: node.to_owned(), report: report.clone() },

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use cluster_api::{Guid, NodeId};
 use cluster_engine::state::{ClusterState, Group, NodeState};
-use cluster_engine::{Engine, Lineage, Standing};
+use cluster_engine::{Engine, Lineage, MembershipPhase};
 use cluster_sim::World;
 use cluster_sim::machine::{Instance, Machine};
 
@@ -19,7 +19,7 @@ const THAW_LAG_MS: u64 = 20;
 
 /// The world at the end of each millisecond in which it changed.
 #[derive(Default)]
-pub(super) struct Truth {
+pub(super) struct GroundTruth {
     pub(super) moments: Vec<Moment>,
     /// The newest state of each lineage.
     states: BTreeMap<Lineage, Arc<ClusterState>>,
@@ -101,7 +101,7 @@ pub(super) struct Resource {
     pub(super) running_on: Vec<String>,
 }
 
-impl Truth {
+impl GroundTruth {
     /// Looks at the world. A later look in the same millisecond replaces this one, unless it is the first of all.
     pub(super) fn observe(&mut self, world: &World) {
         let fingerprint = fingerprint(world);
@@ -260,8 +260,8 @@ fn cuts(world: &World) -> BTreeSet<String> {
 
 /// A node that is pruned, or whose store is superseded, gives up its lease before that expires. Only its engine knows that.
 fn has_lease(world: &World, machine: &Machine) -> bool {
-    let standing = machine.engine.as_ref().map(Engine::standing);
-    machine.is_quorate(world.now) && !matches!(standing, Some(Standing::NoQuorum | Standing::Starting))
+    let phase = machine.engine.as_ref().map(Engine::membership_phase);
+    machine.is_quorate(world.now) && !matches!(phase, Some(MembershipPhase::NoQuorum | MembershipPhase::Starting))
 }
 
 fn has_lease_or_grace(world: &World, machine: &Machine) -> bool {

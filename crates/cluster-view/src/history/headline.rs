@@ -36,21 +36,21 @@ fn join(sentences: Vec<Text>) -> Text {
 }
 
 /// Something that is not as it should be, as a sentence, and whether it is an alarm.
-type Trouble = (Text, bool);
+type Problem = (Text, bool);
 
 impl Fold {
     pub(super) fn headline(&self) -> HeadlineContent {
-        let (node_troubles, role_troubles) = (self.node_troubles(), self.role_troubles());
+        let (node_problems, role_problems) = (self.node_problems(), self.role_problems());
         match self.votes.last() {
             Some(votes) if matches!(votes.status, QuorumStatus::Kept | QuorumStatus::Forced) => {
-                self.headline_with_quorum(votes, node_troubles, role_troubles)
+                self.headline_with_quorum(votes, node_problems, role_problems)
             }
             Some(votes) if votes.status == QuorumStatus::InGrace => {
-                self.headline_in_grace(node_troubles, role_troubles)
+                self.headline_in_grace(node_problems, role_problems)
             }
             votes => {
-                let troubles = node_troubles.into_iter().chain(role_troubles).map(|(sentence, _)| sentence).collect();
-                self.headline_without_quorum(votes, troubles)
+                let problems = node_problems.into_iter().chain(role_problems).map(|(sentence, _)| sentence).collect();
+                self.headline_without_quorum(votes, problems)
             }
         }
     }
@@ -76,11 +76,11 @@ impl Fold {
         })
     }
 
-    fn headline_with_quorum(&self, votes: &Votes, of_nodes: Vec<Trouble>, of_roles: Vec<Trouble>) -> HeadlineContent {
+    fn headline_with_quorum(&self, votes: &Votes, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
         let recovery = self.recovery().filter(|_| of_roles.is_empty());
-        let mut general = self.quorum_troubles(votes);
+        let mut general = self.quorum_problems(votes);
         general.extend(of_nodes);
-        general.extend(self.link_troubles());
+        general.extend(self.link_problems());
         let severity = match general.iter().chain(&of_roles).map(|(_, is_alarm)| *is_alarm).max() {
             None => HeadlineSeverity::Well,
             Some(false) => HeadlineSeverity::Warning,
@@ -111,9 +111,9 @@ impl Fold {
         HeadlineContent::new(severity, title, sentences)
     }
 
-    fn headline_without_quorum(&self, votes: Option<&Votes>, mut troubles: Vec<Text>) -> HeadlineContent {
+    fn headline_without_quorum(&self, votes: Option<&Votes>, mut problems: Vec<Text>) -> HeadlineContent {
         let may_run = self.serving_count() + self.count(RoleStatus::Unknown) + self.count(RoleStatus::Starting) > 0;
-        let cuts = self.link_troubles().into_iter().map(|(sentence, _)| sentence);
+        let cuts = self.link_problems().into_iter().map(|(sentence, _)| sentence);
         let missing_votes = votes.map(describe_missing_votes).unwrap_or_default();
         match votes.map(|votes| votes.status) {
             Some(QuorumStatus::Lost) => {
@@ -122,25 +122,25 @@ impl Fold {
                 let mut title = vec![text!(if is_forming { "There is no quorum." } else { "Quorum is lost." })];
                 if !may_run {
                     title.push(text!("Nothing runs."));
-                    troubles.truncate(self.node_troubles().len());
+                    problems.truncate(self.node_problems().len());
                 }
                 let sentences =
-                    [missing_votes].into_iter().chain(troubles).chain(cuts).chain(self.describe_unknown_nodes());
+                    [missing_votes].into_iter().chain(problems).chain(cuts).chain(self.describe_unknown_nodes());
                 HeadlineContent::new(HeadlineSeverity::QuorumLost, title, sentences.collect())
             }
             Some(QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace | QuorumStatus::Unknown) | None => {
                 let silent = self.nodes_that_are(NodeStatus::Unknown);
                 let title = text!("Whether the cluster runs is not known.");
                 let may = text!("*{} may have quorum,* or be down.", nodes(&silent));
-                let sentences = [missing_votes, may].into_iter().chain(troubles).collect();
+                let sentences = [missing_votes, may].into_iter().chain(problems).collect();
                 HeadlineContent::new(HeadlineSeverity::Unknown, vec![title], sentences)
             }
         }
     }
 
     /// Most losses of a node bring a short election, so the title stays with what has happened.
-    fn headline_in_grace(&self, of_nodes: Vec<Trouble>, of_roles: Vec<Trouble>) -> HeadlineContent {
-        let mut general = of_nodes.into_iter().chain(self.link_troubles()).map(|(sentence, _)| sentence);
+    fn headline_in_grace(&self, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
+        let mut general = of_nodes.into_iter().chain(self.link_problems()).map(|(sentence, _)| sentence);
         let mut rest = of_roles.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>();
         rest.insert(rest.len().min(1), text!("Quorum is in doubt."));
         let title = general.next().into_iter().chain([rest.remove(0)]).collect();
@@ -163,7 +163,7 @@ impl Fold {
         self.node_names(|node| node.status() == Some(status))
     }
 
-    fn node_troubles(&self) -> Vec<Trouble> {
+    fn node_problems(&self) -> Vec<Problem> {
         // What is said of the whole cluster need not be said of its nodes.
         let implied = match self.votes.last().map(|votes| votes.status) {
             Some(QuorumStatus::InGrace) => Some(NodeStatus::InGrace),
@@ -180,32 +180,32 @@ impl Fold {
             (NodeStatus::Joining, "has not joined yet", "have not joined yet", false),
             (NodeStatus::Paused, "is paused", "are paused", false),
         ];
-        let trouble = |(status, one, many, is_alarm)| {
+        let problem = |(status, one, many, is_alarm)| {
             let names = self.nodes_that_are(status);
             let is_told = !names.is_empty() && implied != Some(status);
             is_told.then(|| (text!("{} {}.", nodes(&names), plural(names.len(), one, many)), is_alarm))
         };
-        let mut troubles: Vec<Trouble> = kinds.into_iter().filter_map(trouble).collect();
+        let mut problems: Vec<Problem> = kinds.into_iter().filter_map(problem).collect();
         let undrained =
             self.node_names(|node| node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed));
         if !undrained.is_empty() {
-            troubles.insert(0, (text!("{} could not be drained.", nodes(&undrained)), false));
+            problems.insert(0, (text!("{} could not be drained.", nodes(&undrained)), false));
         }
-        let leaving = self.node_names(|node| node.is_up() && node.is_in_trouble());
+        let leaving = self.node_names(|node| node.is_up() && node.is_unhealthy());
         if !leaving.is_empty() {
-            troubles.push((
+            problems.push((
                 text!("{} {} leaving the cluster.", nodes(&leaving), plural(leaving.len(), "is", "are")),
                 false,
             ));
         }
-        troubles
+        problems
     }
 
-    fn quorum_troubles(&self, votes: &Votes) -> Vec<Trouble> {
+    fn quorum_problems(&self, votes: &Votes) -> Vec<Problem> {
         let lineages: BTreeSet<_> = self.nodes.values().filter_map(NodeTrack::quorate_lineage).collect();
-        let mut troubles = Vec::new();
+        let mut problems = Vec::new();
         if lineages.len() > 1 {
-            troubles.push((text!("Quorum was forced, and another side has quorum too."), true));
+            problems.push((text!("Quorum was forced, and another side has quorum too."), true));
         } else if votes.status == QuorumStatus::Forced {
             let forced = self.node_names(|node| node.current_report().is_some_and(|report| report.is_forced));
             let sentence = if forced.is_empty() {
@@ -213,13 +213,13 @@ impl Fold {
             } else {
                 text!("Quorum is forced on {}.", nodes(&forced))
             };
-            troubles.push((sentence, true));
+            problems.push((sentence, true));
         }
-        troubles
+        problems
     }
 
     /// What is cut or, without a lab, what the nodes notice of that.
-    fn link_troubles(&self) -> Vec<Trouble> {
+    fn link_problems(&self) -> Vec<Problem> {
         let mut sentences = Vec::new();
         let is_up = |name: &&String| self.nodes.get(*name).is_some_and(NodeTrack::is_up);
         let up = self.nodes.iter().filter(|(_, node)| node.is_up() && node.process.is_none());
@@ -290,7 +290,7 @@ impl Fold {
         candidates.filter(is_orphaned).map(|(id, _)| id)
     }
 
-    fn role_troubles(&self) -> Vec<Trouble> {
+    fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
         let (away, starting) = (|| self.with_status(RoleStatus::Away), || self.with_status(RoleStatus::Starting));
         let is_any_away = away().any(|id| has_outage(&id));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cluster_engine::{Lineage, Standing};
+use cluster_engine::{Lineage, MembershipPhase};
 
 use super::WITNESS;
 use super::fold::Fold;
@@ -87,7 +87,7 @@ impl NodeTrack {
     }
 
     /// Whether a role that stops on this node stops because of the node.
-    pub(super) fn is_in_trouble(&self) -> bool {
+    pub(super) fn is_unhealthy(&self) -> bool {
         !self.is_up() || self.is_leaving
     }
 
@@ -106,8 +106,8 @@ impl NodeTrack {
     }
 
     /// How it stood with the cluster by its last report.
-    pub(super) fn standing(&self) -> Option<Standing> {
-        self.report.as_ref().map(|report| report.standing)
+    pub(super) fn phase(&self) -> Option<MembershipPhase> {
+        self.report.as_ref().map(|report| report.phase)
     }
 
     /// Its report, if that is up to date.
@@ -117,7 +117,8 @@ impl NodeTrack {
 
     /// The lineage in which it holds a lease.
     pub(super) fn quorate_lineage(&self) -> Option<Lineage> {
-        let has_lease = |report: &&NodeReport| matches!(report.standing, Standing::Member | Standing::Joining);
+        let has_lease =
+            |report: &&NodeReport| matches!(report.phase, MembershipPhase::Member | MembershipPhase::Joining);
         self.current_report().filter(has_lease).map(|report| report.lineage)
     }
 
@@ -138,7 +139,7 @@ impl NodeTrack {
         let up = if member.is_some_and(|member| member.is_paused) { NodeStatus::Paused } else { NodeStatus::Up };
         let is_quarantined = member.is_some_and(|member| member.is_quarantined);
         let joining = if is_quarantined { NodeStatus::Quarantined } else { NodeStatus::Joining };
-        let standing = self.standing();
+        let phase = self.phase();
         let is_removed = member.is_some_and(|member| member.state != MemberState::Up)
             && self.report.as_ref().is_some_and(|report| report.lineage == lineage);
         let (status, evidence) = match (self.process, self.coverage) {
@@ -148,19 +149,19 @@ impl NodeTrack {
             (Some(Process::Frozen), _) => (NodeStatus::Frozen, Evidence::NothingRuns),
             (Some(Process::ServiceFrozen), _) => (NodeStatus::Frozen, Evidence::OwnRecords),
             (Some(Process::Running) | None, Coverage::Awaited) => (joining, Evidence::NothingRuns),
-            (Some(Process::Running) | None, Coverage::Complete) => match standing {
+            (Some(Process::Running) | None, Coverage::Complete) => match phase {
                 // It has a lease before it learns that the others have removed it.
-                Some(Standing::Member) if is_removed => (joining, Evidence::OwnRecords),
-                Some(Standing::Member) => (up, Evidence::OwnRecords),
-                Some(Standing::Starting | Standing::Joining) | None => (joining, Evidence::OwnRecords),
-                Some(Standing::InGrace) => (NodeStatus::InGrace, Evidence::OwnRecords),
-                Some(Standing::NoQuorum) => (NodeStatus::NoQuorum, Evidence::OwnRecords),
+                Some(MembershipPhase::Member) if is_removed => (joining, Evidence::OwnRecords),
+                Some(MembershipPhase::Member) => (up, Evidence::OwnRecords),
+                Some(MembershipPhase::Starting | MembershipPhase::Joining) | None => (joining, Evidence::OwnRecords),
+                Some(MembershipPhase::InGrace) => (NodeStatus::InGrace, Evidence::OwnRecords),
+                Some(MembershipPhase::NoQuorum) => (NodeStatus::NoQuorum, Evidence::OwnRecords),
             },
-            (Some(Process::Running) | None, Coverage::None) if standing == Some(Standing::NoQuorum) => {
+            (Some(Process::Running) | None, Coverage::None) if phase == Some(MembershipPhase::NoQuorum) => {
                 (NodeStatus::NoQuorum, Evidence::NothingRuns)
             }
             (Some(Process::Running) | None, Coverage::None | Coverage::Ended) => {
-                let is_credible = is_vouched_for && !self.is_missed && standing != Some(Standing::NoQuorum);
+                let is_credible = is_vouched_for && !self.is_missed && phase != Some(MembershipPhase::NoQuorum);
                 match member.map(|member| member.state) {
                     Some(MemberState::Up) if is_credible => (up, Evidence::ReplicatedState),
                     Some(MemberState::Up | MemberState::Removed | MemberState::Fenced) => {
@@ -219,9 +220,9 @@ impl Fold {
             let is_lease_over =
                 lease_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > lease_ms + lease_ms / 10);
             if let Some(report) =
-                node.report.as_mut().filter(|report| is_lease_over && report.standing != Standing::Starting)
+                node.report.as_mut().filter(|report| is_lease_over && report.phase != MembershipPhase::Starting)
             {
-                (report.standing, report.holds_witness) = (Standing::NoQuorum, false);
+                (report.phase, report.holds_witness) = (MembershipPhase::NoQuorum, false);
             }
             self.forget_fenced_activities(name, is_lease_over);
         }
@@ -236,7 +237,7 @@ impl Fold {
         let reports: Vec<&NodeReport> = self.nodes.values().filter_map(NodeTrack::current_report).collect();
         let vouches = |name: &String| {
             let is_in_contact =
-                |report: &NodeReport| !matches!(report.standing, Standing::Starting | Standing::NoQuorum);
+                |report: &NodeReport| !matches!(report.phase, MembershipPhase::Starting | MembershipPhase::NoQuorum);
             reports.is_empty() || reports.iter().any(|report| is_in_contact(report) && !report.unheard.contains(name))
         };
         let vouched: Vec<bool> = self.nodes.keys().map(vouches).collect();
@@ -277,7 +278,7 @@ impl Fold {
         let is_newly_forced =
             forced_lineage.is_some() && forced_lineage != node.forced_lineage && !self.nodes.iter().any(is_shared);
         let was_up = matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
-        let is_starting = report.is_some_and(|report| report.standing == Standing::Starting);
+        let is_starting = report.is_some_and(|report| report.phase == MembershipPhase::Starting);
         let is_paused = |member: &Option<Member>| member.as_ref().map(|member| member.is_paused);
         let pause = is_paused(member_before).zip(is_paused(&node.member));
         let is_discarded = node.process == Some(Process::Stopped) && !node.is_leaving && self.is_superseded(node);
@@ -434,7 +435,7 @@ impl Fold {
 
     /// The latest incident whose fault has not been repaired.
     pub(super) fn latest_fault_in_force(&self) -> Option<u64> {
-        let is_faulty = |node: &&NodeTrack| node.is_in_trouble() && node.status() != Some(NodeStatus::Evicted);
+        let is_faulty = |node: &&NodeTrack| node.is_unhealthy() && node.status() != Some(NodeStatus::Evicted);
         self.nodes.values().filter(is_faulty).filter_map(|node| node.incident).chain(self.incidents.of_cuts).max()
     }
 

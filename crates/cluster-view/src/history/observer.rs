@@ -8,7 +8,7 @@ use cluster_api::{Guid, Millis, NodeId, Time};
 use cluster_engine::state::{
     ClusterState, DrainStatus, Group, InterfaceState, Network, NetworkState, Node, NodeState, Resource, ResourceState,
 };
-use cluster_engine::{Activity, Change, Effect, Engine, Notice, Standing, Subject};
+use cluster_engine::{Activity, Change, Effect, Engine, MembershipPhase, Notice, Subject};
 
 use super::record::{
     Fact, Member, MemberState, Membership, NodeReport, Record, Replicated, Role, RoleResource, StopReason, Version,
@@ -16,7 +16,7 @@ use super::record::{
 };
 use crate::lookup::node_name;
 
-/// How often a node looks whom it hears, unless its standing changes.
+/// How often a node looks whom it hears, unless its membership phase changes.
 const HEARING_INTERVAL: Millis = Millis(50);
 /// The most reasons that are recorded for a decision; there is one for each node.
 const MAX_REASONS: usize = 8;
@@ -27,8 +27,8 @@ const MAX_DECISION_AGE: Millis = Millis(1_000);
 #[derive(Clone, Debug)]
 pub struct NodeObserver {
     node: String,
-    /// The standing, whether it leaves and whether it holds the witness, as last recorded. `None` before the first step.
-    status: Option<(Standing, bool, bool)>,
+    /// The membership phase, whether it leaves and whether it holds the witness, as last recorded. `None` before the first step.
+    status: Option<(MembershipPhase, bool, bool)>,
     fatal_error: Option<String>,
     unheard: Vec<NodeId>,
     /// When `unheard` was determined.
@@ -76,7 +76,7 @@ impl NodeObserver {
     fn observe_status(&mut self, at: Time, now: Time, engine: &Engine, records: &mut Vec<Record>) {
         let (state, config) = (engine.state(), engine.config());
         let holds_witness = engine.witness_host().is_some_and(|(host, _)| host == config.node);
-        let status = (engine.standing(), engine.is_leaving(), holds_witness);
+        let status = (engine.membership_phase(), engine.is_leaving(), holds_witness);
         let is_same = self.status.replace(status) == Some(status);
         if is_same && now.since(self.listened_at) < HEARING_INTERVAL {
             return;
@@ -95,7 +95,7 @@ impl NodeObserver {
                 .push(Record { at: (at - now.since(heard)).0, fact: Fact::LastHeard { node: node_name(state, *id) } });
         }
         let report = NodeReport {
-            standing: status.0,
+            phase: status.0,
             lineage: config.lineage,
             is_forced: config.forced,
             is_leaving: status.1,

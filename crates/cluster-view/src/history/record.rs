@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use cluster_api::Guid;
 use cluster_engine::state::MoveKind;
-use cluster_engine::{Activity, Lineage, Standing};
+use cluster_engine::{Activity, Lineage, MembershipPhase};
 use serde::{Deserialize, Serialize};
 
 use crate::lab::LabView;
@@ -46,7 +46,8 @@ pub enum Fact {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct NodeReport {
-    pub standing: Standing,
+    #[serde(rename = "Standing")]
+    pub phase: MembershipPhase,
     /// The lineage of its store.
     pub lineage: Lineage,
     /// Its service was started with force quorum.

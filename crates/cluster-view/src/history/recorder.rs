@@ -124,7 +124,7 @@ impl Dropped {
 
 #[cfg(test)]
 mod tests {
-    use cluster_engine::{Lineage, Standing};
+    use cluster_engine::{Lineage, MembershipPhase};
 
     use super::super::{HistoryBuilder, Member, NodeReport, NodeStatus, RoleResource, RoleStatus};
     use super::*;
@@ -160,7 +160,7 @@ mod tests {
         };
         let nodes = vec![Member { name: "n1".to_owned(), has_vote: true, ..Member::default() }];
         let report = NodeReport {
-            standing: Standing::Member,
+            phase: MembershipPhase::Member,
             lineage: Lineage::default(),
             is_forced: false,
             is_leaving: false,

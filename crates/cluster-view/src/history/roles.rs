@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use cluster_api::Guid;
 use cluster_engine::state::MoveKind;
-use cluster_engine::{Activity, Standing};
+use cluster_engine::{Activity, MembershipPhase};
 
 use super::fold::Fold;
 use super::incidents::{Item, StepKind};
@@ -154,14 +154,14 @@ fn to_spans(spans: &Spans<Placement>, now: u64) -> Vec<RoleSpan> {
 
 /// What the records say about a role's resources.
 #[derive(Default)]
-struct Sighting {
+struct RoleActivity {
     /// For each node on which any is not stopped, the activities of all in order. The owner comes first.
     nodes: Vec<(String, Vec<Activity>)>,
     /// A node on which they may run unseen.
     unseen_on: Option<String>,
 }
 
-impl Sighting {
+impl RoleActivity {
     /// `status_on` judges a node; `idle` is the status if nothing runs anywhere.
     fn place(
         &self,
@@ -331,9 +331,9 @@ impl Fold {
             return;
         }
         // A node without a lease ends its resources, and how they take that is no further fault.
-        let standing = self.nodes.get(node).and_then(NodeTrack::standing);
+        let phase = self.nodes.get(node).and_then(NodeTrack::phase);
         let is_stopping = failed.spans.last().is_some_and(|placement| placement.status == RoleStatus::Stopping);
-        if standing == Some(Standing::NoQuorum) || standing == Some(Standing::InGrace) && is_stopping {
+        if phase == Some(MembershipPhase::NoQuorum) || phase == Some(MembershipPhase::InGrace) && is_stopping {
             return;
         }
         let item = Item {
@@ -342,7 +342,7 @@ impl Fold {
             roles: vec![track.name.clone()],
             ..Item::named(&failed.name)
         };
-        let of_node = self.nodes.get(node).filter(|node| node.is_in_trouble()).and_then(|node| node.incident);
+        let of_node = self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
         match track.open_outage().map(|outage| outage.incident).or(track.incident).or(of_node) {
             Some(number) => self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item),
             None => track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item)),
@@ -390,13 +390,13 @@ impl Fold {
         self.incidents.add(number, self.now, StepKind::Assigned, item);
     }
 
-    fn sight(&self, role: &Role) -> Sighting {
+    fn observe(&self, role: &Role) -> RoleActivity {
         let reported = |resource: &RoleResource, node: &str| self.activities.get(&resource.id)?.get(node).copied();
         let reporters =
             role.resources.iter().filter_map(|resource| self.activities.get(&resource.id)).flat_map(BTreeMap::keys);
         let others: BTreeSet<&String> = reporters.filter(|node| role.owner.as_ref() != Some(node)).collect();
         let is_agreed_active = role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
-        let mut sighting = Sighting::default();
+        let mut observed = RoleActivity::default();
         for name in role.owner.iter().chain(others) {
             let Some(node) = self.nodes.get(name) else { continue };
             let was_reported = role.resources.iter().any(|resource| reported(resource, name).is_some());
@@ -409,11 +409,11 @@ impl Fold {
             };
             let is_unseen = match node.evidence {
                 Evidence::OwnRecords => {
-                    sighting.nodes.push(activities(&|resource| reported(resource, name)));
+                    observed.nodes.push(activities(&|resource| reported(resource, name)));
                     false
                 }
                 Evidence::ReplicatedState if is_owner => {
-                    sighting.nodes.push(activities(&|resource| resource.activity));
+                    observed.nodes.push(activities(&|resource| resource.activity));
                     role.resources.iter().any(|resource| resource.activity.is_none())
                 }
                 Evidence::Missing => is_agreed_active && self.may_run_unseen(role, name),
@@ -421,10 +421,10 @@ impl Fold {
                 Evidence::ReplicatedState | Evidence::NothingRuns => false,
             };
             if is_unseen {
-                sighting.unseen_on.get_or_insert_with(|| name.clone());
+                observed.unseen_on.get_or_insert_with(|| name.clone());
             }
         }
-        sighting
+        observed
     }
 
     pub(super) fn update_role(&mut self, id: Guid) {
@@ -434,7 +434,7 @@ impl Fold {
             role.is_some_and(|role| role.resources.iter().any(|r| r.is_wanted && r.failure.is_some()));
         let stop_reason = role.and_then(|role| role.stop_reason.clone());
         let placement = match role {
-            Some(role) => place(&mut track, role, &self.sight(role), self.now),
+            Some(role) => place(&mut track, role, &self.observe(role), self.now),
             None => Placement { status: RoleStatus::Deleted, node: None, also_on: Vec::new() },
         };
         set_member(&mut self.counts.with_failed_resource, id, has_failed_resource && placement.status.is_serving());
@@ -473,7 +473,7 @@ impl Fold {
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
         let of_node =
-            self.nodes.get(&from_node).filter(|node| node.is_in_trouble() || is_drained).and_then(|node| node.incident);
+            self.nodes.get(&from_node).filter(|node| node.is_unhealthy() || is_drained).and_then(|node| node.incident);
         if after.status == RoleStatus::Stopping {
             track.incident = track.incident.or(of_node);
         }
@@ -532,8 +532,8 @@ impl Fold {
         if let Some(status @ (NodeStatus::InGrace | NodeStatus::NoQuorum)) = status {
             return self.incident_of_node(node, status);
         }
-        let is_in_trouble = self.nodes.get(node).is_some_and(NodeTrack::is_in_trouble);
-        if let Some(detail) = track.describe_stop_reason().filter(|_| !is_in_trouble) {
+        let is_unhealthy = self.nodes.get(node).is_some_and(NodeTrack::is_unhealthy);
+        if let Some(detail) = track.describe_stop_reason().filter(|_| !is_unhealthy) {
             let (kind, item) = (StepKind::StoppedByPolicy, Item { detail, ..item });
             let is_preemptor = |other: &&RoleTrack| matches!(&track.stop_reason, Some(StopReason::Preempted { by }) if *by == other.name);
             let of_preemptor = self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
@@ -544,20 +544,20 @@ impl Fold {
             return number;
         }
         // What stops without being told to, and without a failure, has come to the end of its node's lease.
-        let is_lease_over = before != RoleStatus::Stopping || is_in_trouble;
+        let is_lease_over = before != RoleStatus::Stopping || is_unhealthy;
         let known = self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).filter(|_| is_lease_over);
         known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
 }
 
 /// Updates the lanes of a role's resources, and returns what the role does.
-fn place(track: &mut RoleTrack, role: &Role, sighting: &Sighting, now: u64) -> Placement {
+fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) -> Placement {
     if role.resources.is_empty() {
         return Placement { status: RoleStatus::Empty, node: role.owner.clone(), also_on: Vec::new() };
     }
     for (index, resource) in role.resources.iter().enumerate() {
         let idle = idle_status(resource.is_wanted, [resource].into_iter());
-        let placement = sighting.place(role, idle, |_, activities| match activities[index] {
+        let placement = observed.place(role, idle, |_, activities| match activities[index] {
             Activity::Stopped => None,
             Activity::Starting => Some(RoleStatus::Starting),
             Activity::Online => Some(RoleStatus::Online),
@@ -572,7 +572,7 @@ fn place(track: &mut RoleTrack, role: &Role, sighting: &Sighting, now: u64) -> P
     let is_wanted = role.resources.iter().any(|resource| resource.is_wanted && track.counts(resource));
     let is_owner_unknown = role.owner.is_none() && is_wanted;
     let idle = if is_owner_unknown { RoleStatus::Unknown } else { idle_status(is_wanted, role.resources.iter()) };
-    sighting.place(role, idle, |node, activities| track.status_on(role, node, activities))
+    observed.place(role, idle, |node, activities| track.status_on(role, node, activities))
 }
 
 fn set_member(set: &mut BTreeSet<Guid>, id: Guid, is_member: bool) {

@@ -6,8 +6,8 @@ use cluster_api::Guid;
 use cluster_engine::Lineage;
 
 use super::{
-    Activity, Fact, History, HistoryBuilder, Member, MemberState, Membership, NodeRecords, NodeReport, Process, Record,
-    RecordCursor, Replicated, Role, RoleResource, RoleStatus, Standing, Version,
+    Activity, Fact, History, HistoryBuilder, Member, MemberState, Membership, MembershipPhase, NodeRecords, NodeReport,
+    Process, Record, RecordCursor, Replicated, Role, RoleResource, RoleStatus, Version,
 };
 
 const START: u64 = 1_000_000;
@@ -24,7 +24,7 @@ impl Lab {
             lab.process(0, node, Process::Running);
         }
         for node in NODES {
-            let own = [Fact::RecordsBegin { node: node.to_owned() }, report(node, Standing::Member, &[])];
+            let own = [Fact::RecordsBegin { node: node.to_owned() }, report(node, MembershipPhase::Member, &[])];
             let runs = (node == "n1").then(|| app(Activity::Online, None));
             lab.answer(node, 1, 0, own.into_iter().chain(runs).map(|fact| (0, fact)).collect());
         }
@@ -49,7 +49,7 @@ impl Lab {
         for node in ["n2", "n3"] {
             let facts = vec![
                 (heard_at, Fact::LastHeard { node: "n1".to_owned() }),
-                (heard_at + 1_000, report(node, Standing::Member, &["n1"])),
+                (heard_at + 1_000, report(node, MembershipPhase::Member, &["n1"])),
                 (heard_at + 1_000, membership(2, MemberState::Removed)),
             ];
             self.answer(node, 1, now, facts);
@@ -61,9 +61,9 @@ impl Lab {
     }
 }
 
-fn report(node: &str, standing: Standing, unheard: &[&str]) -> Fact {
+fn report(node: &str, phase: MembershipPhase, unheard: &[&str]) -> Fact {
     let report = NodeReport {
-        standing,
+        phase,
         lineage: Lineage::default(),
         is_forced: false,
         is_leaving: false,
@@ -153,21 +153,21 @@ fn node_of_a_lab_that_hangs_by_itself_is_silent() {
 #[test]
 fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
     let hang = Some("Terminate did not return");
-    for standing in [Standing::InGrace, Standing::NoQuorum] {
+    for phase in [MembershipPhase::InGrace, MembershipPhase::NoQuorum] {
         let mut lab = Lab::new();
         for node in ["n2", "n3"] {
             lab.answer(node, 1, 1_000, Vec::new());
             lab.process(1_000, node, Process::Killed);
         }
         let facts = vec![
-            (2_000, report("n1", standing, &["n2", "n3"])),
+            (2_000, report("n1", phase, &["n2", "n3"])),
             (2_000, app(Activity::Stopping, None)),
             (3_500, app(Activity::Stopped, hang)),
-            (3_560, report("n1", Standing::NoQuorum, &["n2", "n3"])),
+            (3_560, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])),
         ];
         lab.answer("n1", 1, 4_000, facts);
         let history = lab.history();
-        assert_eq!(titles(&history), ["n2 and n3 were killed"], "{standing:?}");
+        assert_eq!(titles(&history), ["n2 and n3 were killed"], "{phase:?}");
         assert_eq!(history.incidents[0].causes.len(), 1, "{:#?}", steps(&history));
         let lane = &history.roles[0];
         let spans: Vec<_> = lane.spans.iter().map(|span| (span.from - START, span.state)).collect();
@@ -180,9 +180,9 @@ fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
 fn role_that_stops_with_its_lease_is_told_with_its_node() {
     let mut lab = Lab::new();
     let facts = vec![
-        (2_000, report("n1", Standing::InGrace, &["n2", "n3"])),
+        (2_000, report("n1", MembershipPhase::InGrace, &["n2", "n3"])),
         (2_100, app(Activity::Stopped, None)),
-        (2_160, report("n1", Standing::NoQuorum, &["n2", "n3"])),
+        (2_160, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])),
     ];
     lab.answer("n1", 1, 4_000, facts);
     let history = lab.history();
@@ -201,11 +201,11 @@ fn thawed_node_that_is_slow_to_catch_up_makes_one_incident() {
     lab.process(12_000, "n1", Process::Running);
     let unanswered = lab.history();
     let facts = vec![
-        (12_300, report("n1", Standing::NoQuorum, &["n2", "n3"])),
+        (12_300, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])),
         (12_300, app(Activity::Stopped, Some("its process has exited"))),
-        (12_600, report("n1", Standing::Joining, &[])),
+        (12_600, report("n1", MembershipPhase::Joining, &[])),
         (12_700, membership(4, MemberState::Up)),
-        (12_700, report("n1", Standing::Member, &[])),
+        (12_700, report("n1", MembershipPhase::Member, &[])),
     ];
     lab.answer("n1", 1, 13_000, facts);
     let history = lab.history();
@@ -222,7 +222,8 @@ fn thawed_node_has_no_lease_from_before_its_freeze() {
         lab.process(1_000, node, Process::Frozen);
     }
     lab.process(9_000, "n1", Process::Running);
-    let facts = vec![(9_050, report("n1", Standing::NoQuorum, &["n2", "n3"])), (9_050, app(Activity::Stopped, None))];
+    let facts =
+        vec![(9_050, report("n1", MembershipPhase::NoQuorum, &["n2", "n3"])), (9_050, app(Activity::Stopped, None))];
     lab.answer("n1", 1, 10_000, facts);
     let history = lab.history();
     assert_eq!(steps(&history).last().map(String::as_str), Some("n1 was thawed."), "{:#?}", steps(&history));

@@ -11,7 +11,7 @@ use resmon_client::cluster_queries::{self, QueryAction};
 use resmon_client::registry_calls::{self, RegistryAction};
 use resmon_client::{EngineInput, engine_input, log_text};
 
-use super::{Called, Key, LogLine, PendingWrite, ResourceHost, node_name};
+use super::{Key, LogLine, PendingWrite, RecordedCall, ResourceHost, node_name};
 use crate::error::StepError;
 use crate::monitor_process::protocol::{Report, entry_name};
 
@@ -45,7 +45,7 @@ impl ResourceHost {
     }
 
     fn on_called(&mut self, world: &World, key: Key, entry: &'static str) {
-        self.calls.push((key.1, Called { node: node_name(world, key.0), entry }));
+        self.calls.push((key.1, RecordedCall { node: node_name(world, key.0), entry }));
         let used_up = self.faults.on_called((key.0, key.1, entry));
         self.send_faults(&used_up);
         // Polls would flood the log.

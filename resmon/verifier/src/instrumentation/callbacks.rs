@@ -8,7 +8,7 @@ use resapi_sys_mock::abi::{
     RESOURCE_STATUS_EX, ResourceExitStateTerminate,
 };
 
-use super::imports::{self, Arguments, Effect, Excused, Import};
+use super::imports::{self, Arguments, Effect, Import, UntimedSection};
 use super::resource::{self, Report};
 use super::state::{self, IS_FORKED, Side, Site};
 use super::{effects, faults, locks, log_format, sanitizer, system};
@@ -73,7 +73,7 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     }
     let error = system::error();
     let _inside = state::enter_verifier();
-    let time = Excused::from_now();
+    let time = UntimedSection::from_now();
     let (site, handle) = (state::current_site(import.name), arguments.get(0));
     state::with(|state| state.actor().map(|actor| actor.last_site = Some(Arc::clone(&site))));
     faults::before_call(&site, false, false);

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use cluster_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 use resapi_sys_mock::host::HostTable;
 
-use super::effects::{self, Behaviour, Output, Provider, Returns};
+use super::effects::{self, Behaviour, Output, Provider, ReturnConvention};
 use super::imports::{self, Arguments, Effect, Import};
 use super::state::{self, Site};
 use super::{connection, system, threads};
@@ -33,44 +33,39 @@ impl Action {
 
 /// The behaviour of an export of `clusapi` or `resutils`.
 pub(super) fn behaviour(name: &str) -> Behaviour {
+    use ReturnConvention::{Bool, Code, Nothing, Pointer};
     use effects::Action::{Acquire, Cluster, Other, Release, StartThread};
     const FAILS: u32 = ERROR_NOT_ENOUGH_MEMORY;
     let is_one_of = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
     let handle = Acquire(Kind::ClusterHandle, Output::Result);
     let (action, returns, error) = match name {
-        "ClusWorkerCreate" => (StartThread(threads::Start::Worker), Returns::Code, FAILS),
-        "ClusWorkerTerminate" => (Cluster(Action::EndWorker), Returns::Nothing, 0),
-        "ClusWorkerTerminateEx" => (Cluster(Action::EndWorker), Returns::Code, 0),
-        "ClusWorkersTerminate" => (Cluster(Action::EndWorkers), Returns::Code, 0),
-        "ClusterRegOpenKey" => (Acquire(Kind::Key, Output::Pointer(3)), Returns::Code, FAILS),
-        "ClusterRegCreateKey" => (Acquire(Kind::Key, Output::Pointer(5)), Returns::Code, FAILS),
-        "ClusterRegCloseKey" => (Release(Kind::Key), Returns::Code, 0),
-        "ClusterRegQueryValue" | "ClusterRegSetValue" | "ResUtilGetPropertiesToParameterBlock" => {
-            (Other, Returns::Code, FAILS)
-        }
-        "ResUtilGetSzValue" | "ResUtilDupString" | "LocalAlloc" => (Other, Returns::Pointer, FAILS),
-        "CreateEventW" => (Acquire(Kind::Handle, Output::Result), Returns::Pointer, FAILS),
-        "CloseHandle" => (Release(Kind::Handle), Returns::Bool, 0),
-        "SetEvent" => (Cluster(Action::SetEvent), Returns::Bool, 0),
-        "SetLastError" => (Cluster(Action::SetLastError), Returns::Nothing, 0),
-        "OpenCluster" | "OpenClusterEx" => (Cluster(Action::OpenCluster), Returns::Pointer, FAILS),
-        _ if is_one_of(&["ResUtilSetPropertyTable", "ResUtilSetPropertyParameterBlock"]) => {
-            (Other, Returns::Code, FAILS)
-        }
-        _ if name.starts_with("ResUtilSet") && name.ends_with("Value") => (Other, Returns::Code, FAILS),
+        "ClusWorkerCreate" => (StartThread(threads::Start::Worker), Code, FAILS),
+        "ClusWorkerTerminate" => (Cluster(Action::EndWorker), Nothing, 0),
+        "ClusWorkerTerminateEx" => (Cluster(Action::EndWorker), Code, 0),
+        "ClusWorkersTerminate" => (Cluster(Action::EndWorkers), Code, 0),
+        "ClusterRegOpenKey" => (Acquire(Kind::Key, Output::Pointer(3)), Code, FAILS),
+        "ClusterRegCreateKey" => (Acquire(Kind::Key, Output::Pointer(5)), Code, FAILS),
+        "ClusterRegCloseKey" => (Release(Kind::Key), Code, 0),
+        "ClusterRegQueryValue" | "ClusterRegSetValue" | "ResUtilGetPropertiesToParameterBlock" => (Other, Code, FAILS),
+        "ResUtilGetSzValue" | "ResUtilDupString" | "LocalAlloc" => (Other, Pointer, FAILS),
+        "CreateEventW" => (Acquire(Kind::Handle, Output::Result), Pointer, FAILS),
+        "CloseHandle" => (Release(Kind::Handle), Bool, 0),
+        "SetEvent" => (Cluster(Action::SetEvent), Bool, 0),
+        "SetLastError" => (Cluster(Action::SetLastError), Nothing, 0),
+        "OpenCluster" | "OpenClusterEx" => (Cluster(Action::OpenCluster), Pointer, FAILS),
+        _ if is_one_of(&["ResUtilSetPropertyTable", "ResUtilSetPropertyParameterBlock"]) => (Other, Code, FAILS),
+        _ if name.starts_with("ResUtilSet") && name.ends_with("Value") => (Other, Code, FAILS),
         _ if name.starts_with("GetCluster") && name.ends_with("Key") => {
-            (Acquire(Kind::Key, Output::Result), Returns::Pointer, FAILS)
+            (Acquire(Kind::Key, Output::Result), Pointer, FAILS)
         }
-        _ if name.contains("Crypt") || name.starts_with("ClusterReg") => (Other, Returns::Nothing, 0),
-        _ if is_one_of(&["OpenCluster"]) || name.contains("OpenEnum") => (handle, Returns::Pointer, FAILS),
+        _ if name.contains("Crypt") || name.starts_with("ClusterReg") => (Other, Nothing, 0),
+        _ if is_one_of(&["OpenCluster"]) || name.contains("OpenEnum") => (handle, Pointer, FAILS),
         _ if is_one_of(&["ResUtilGetResourceDependency", "ResUtilGetResourceNameDependency"]) => {
-            (handle, Returns::Pointer, FAILS)
+            (handle, Pointer, FAILS)
         }
-        _ if is_one_of(&["CreateClusterNotifyPort"]) => (handle, Returns::Pointer, 0),
-        _ if is_one_of(&["CloseCluster"]) || name.contains("CloseEnum") => {
-            (Release(Kind::ClusterHandle), Returns::Nothing, 0)
-        }
-        _ => (Other, Returns::Nothing, 0),
+        _ if is_one_of(&["CreateClusterNotifyPort"]) => (handle, Pointer, 0),
+        _ if is_one_of(&["CloseCluster"]) || name.contains("CloseEnum") => (Release(Kind::ClusterHandle), Nothing, 0),
+        _ => (Other, Nothing, 0),
     };
     Behaviour { action, returns, error, provider: Provider::ClusterApi }
 }
@@ -117,7 +112,7 @@ pub(super) fn fail(name: &str, behaviour: Behaviour, arguments: &Arguments) {
         // The name of the property in error.
         arguments.write(4, 0_usize);
     }
-    if behaviour.provider != Provider::System && behaviour.returns != Returns::Code {
+    if behaviour.provider != Provider::System && behaviour.returns != ReturnConvention::Code {
         note_last_error(true);
         system::set_cluster_error(behaviour.error);
     } else {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use super::imports::{Arguments, Excused, Import};
+use super::imports::{Arguments, Import, UntimedSection};
 use super::state::{self, Call, IS_FORKED, Side, Site};
 use super::{cluster_api, faults, locks, resource, system, threads};
 use crate::protocol::{Finding, Kind};
@@ -14,7 +14,7 @@ use crate::rules::Rule;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Behaviour {
     pub(super) action: Action,
-    pub(super) returns: Returns,
+    pub(super) returns: ReturnConvention,
     /// The error with which it can be made to fail; 0 for none.
     pub(super) error: u32,
     pub(super) provider: Provider,
@@ -30,7 +30,7 @@ pub(super) enum Provider {
 
 /// How a function tells of failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Returns {
+pub(super) enum ReturnConvention {
     Nothing,
     /// -1.
     Integer,
@@ -75,30 +75,30 @@ pub(super) enum Action {
 }
 
 impl Behaviour {
-    pub(super) const fn new(action: Action, returns: Returns, error: u32) -> Behaviour {
+    pub(super) const fn new(action: Action, returns: ReturnConvention, error: u32) -> Behaviour {
         Behaviour { action, returns, error, provider: Provider::System }
     }
 
     fn has_succeeded(self, result: usize) -> bool {
         match self.returns {
-            Returns::Nothing => true,
-            Returns::Integer => result as i32 != -1,
-            Returns::Pointer => result != 0,
-            Returns::Code => result as u32 == 0,
-            Returns::Bool => result as u32 != 0,
+            ReturnConvention::Nothing => true,
+            ReturnConvention::Integer => result as i32 != -1,
+            ReturnConvention::Pointer => result != 0,
+            ReturnConvention::Code => result as u32 == 0,
+            ReturnConvention::Bool => result as u32 != 0,
             #[cfg(windows)]
-            Returns::Boolean => result as u8 != 0,
+            ReturnConvention::Boolean => result as u8 != 0,
         }
     }
 
     /// What the function returns when it fails with its error.
     pub(super) fn failure(self) -> usize {
         match self.returns {
-            Returns::Nothing | Returns::Pointer | Returns::Bool => 0,
+            ReturnConvention::Nothing | ReturnConvention::Pointer | ReturnConvention::Bool => 0,
             #[cfg(windows)]
-            Returns::Boolean => 0,
-            Returns::Integer => usize::MAX,
-            Returns::Code => self.error as usize,
+            ReturnConvention::Boolean => 0,
+            ReturnConvention::Integer => usize::MAX,
+            ReturnConvention::Code => self.error as usize,
         }
     }
 }
@@ -117,7 +117,7 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     }
     let mut error = system::error();
     let _inside = state::enter_verifier();
-    let time = Excused::from_now();
+    let time = UntimedSection::from_now();
     let (site, action) = (state::current_site(import.name), behaviour.action);
     let can_fail = behaviour.error != 0 && import.is_direct && system::can_fail(action, &site, arguments);
     let fails = system::is_point(action) && faults::before_call(&site, false, can_fail);
@@ -148,7 +148,7 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
         (result, IS_FORKED.load(Ordering::Relaxed))
     });
     if !IS_FORKED.load(Ordering::Relaxed) {
-        let _time = Excused::from_now();
+        let _time = UntimedSection::from_now();
         if let Some((delay_before, began)) = sleep {
             note_sleep(&site, began.elapsed().saturating_sub(system::scheduling_delay().saturating_sub(delay_before)));
         }
@@ -167,12 +167,12 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
 pub(super) fn timed(
     site: &Arc<Site>,
     is_waiting: bool,
-    is_excused: bool,
+    is_untimed: bool,
     run: impl FnOnce() -> (usize, bool),
 ) -> usize {
     let began = Instant::now();
     state::with(|state| {
-        state.actor().map(|actor| actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_excused }))
+        state.actor().map(|actor| actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_untimed }))
     });
     let (result, is_forked) = run();
     if !is_forked {
@@ -180,8 +180,8 @@ pub(super) fn timed(
         state::with(|state| {
             let Some(actor) = state.actor() else { return };
             actor.call = None;
-            if is_excused {
-                actor.excused += took;
+            if is_untimed {
+                actor.untimed += took;
             } else if actor.longest_call.as_ref().is_none_or(|(longest, _)| took > *longest) {
                 actor.longest_call = Some((took, Arc::clone(site)));
             }

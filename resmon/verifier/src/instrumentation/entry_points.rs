@@ -138,11 +138,11 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
     let result = state::run_as(Side::Library, call);
     sanitizer::before_return_to_monitor(handle);
     let actor = threads::remove_current().expect("only this thread removes its actor");
-    let took = actor.began.elapsed().saturating_sub(actor.excused);
+    let took = actor.began.elapsed().saturating_sub(actor.untimed);
     // Arbitration has a limit of its own, of many seconds.
     if took > TIME_LIMIT && name != "Arbitrate" && faults == Some(state::with(|state| state.faults.changes)) {
         let took = took.saturating_sub(system::scheduling_delay().saturating_sub(delay_before));
-        // A wait for a processor within excused time is now left out twice. A sleep is measured by itself.
+        // A wait for a processor within untimed time is now left out twice. A sleep is measured by itself.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
         if took > TIME_LIMIT {

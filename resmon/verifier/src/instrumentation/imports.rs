@@ -137,19 +137,19 @@ impl Arguments {
 }
 
 /// Until it is dropped, time does not count against the entry point on this thread.
-pub(super) struct Excused(Instant);
+pub(super) struct UntimedSection(Instant);
 
-impl Excused {
-    pub(super) fn from_now() -> Excused {
-        Excused(Instant::now())
+impl UntimedSection {
+    pub(super) fn from_now() -> UntimedSection {
+        UntimedSection(Instant::now())
     }
 }
 
-impl Drop for Excused {
+impl Drop for UntimedSection {
     fn drop(&mut self) {
         state::with(|state| {
             if let Some(actor) = state.actor() {
-                actor.excused += self.0.elapsed();
+                actor.untimed += self.0.elapsed();
             }
         });
     }

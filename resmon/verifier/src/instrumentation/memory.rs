@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::guard_pages::{self, Origin};
-use super::imports::{Arguments, Excused, Import};
+use super::imports::{Arguments, Import, UntimedSection};
 use super::state::{self, IS_FORKED, Side, Site};
 use super::{faults, system};
 use crate::protocol::{Finding, Kind};
@@ -96,7 +96,7 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         return import.call(arguments);
     }
     let _inside = state::enter_verifier();
-    let _time = Excused::from_now();
+    let _time = UntimedSection::from_now();
     #[cfg(unix)]
     if style == Style::Indirect && system::is_called_from_later_module() {
         return import.call(arguments);
@@ -221,7 +221,7 @@ fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) ->
     let is_watched = state::is_watched();
     let error = system::error();
     let _inside = state::enter_verifier();
-    let _time = (is_watched && is_guarded).then(Excused::from_now);
+    let _time = (is_watched && is_guarded).then(UntimedSection::from_now);
     let site: Option<Arc<Site>> = (is_watched && is_guarded).then(|| state::current_site(import.name));
     let entry = state::with(|state| state.release(Kind::Memory, block));
     if let Some((entry, site)) = entry.zip(site.as_ref()).filter(|_| cfg!(unix)) {

@@ -84,7 +84,7 @@ pub(super) struct Actor {
     /// Of an entry point; without the wait for a processor that follows it.
     pub(super) longest_sleep: Option<(Duration, Arc<Site>)>,
     /// The time that the verifier and the Cluster service have taken from it.
-    pub(super) excused: Duration,
+    pub(super) untimed: Duration,
     pub(super) locks: Vec<(usize, Arc<Site>)>,
     pub(super) log_lines: u32,
     pub(super) last_log: Option<Stack>,
@@ -119,7 +119,7 @@ impl Actor {
             last_work: None,
             longest_call: None,
             longest_sleep: None,
-            excused: Duration::ZERO,
+            untimed: Duration::ZERO,
             locks: Vec::new(),
             log_lines: 0,
             last_log: None,
@@ -155,7 +155,7 @@ pub(super) struct Call {
     /// It waits for another thread.
     pub(super) is_waiting: bool,
     /// The monitor or the Cluster service carries it out.
-    pub(super) is_excused: bool,
+    pub(super) is_untimed: bool,
 }
 
 /// A function and the stack from which it was called.

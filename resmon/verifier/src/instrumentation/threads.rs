@@ -121,7 +121,7 @@ pub(super) fn is_current(handle: usize) -> bool {
 pub(super) fn are_idle() -> bool {
     let (held, has_work) = state::with(|state| {
         let held = state.actors.get(&state.faults.thread).filter(|_| state.faults.is_holding);
-        let has_work = |actor: &Actor| actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_excused);
+        let has_work = |actor: &Actor| actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_untimed);
         (held.map(|actor| actor.system_id), state.actors.values().any(has_work))
     });
     !has_work && system::is_idle(std::process::id() as usize, held)

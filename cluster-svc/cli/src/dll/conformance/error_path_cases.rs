@@ -78,7 +78,7 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
         harness.arm(Fault::Fail(point.site))?;
         let status = harness.call_and_wait(id, EntryPoint::Online)?;
         let has_fired = harness.progress()?.has_fired;
-        harness.tell(Command::Arm(Fault::Outside))?;
+        harness.instruct(Command::Arm(Fault::Outside))?;
         if status == Status::Online && has_fired && footprint.decides_online(point) {
             let problem = match footprint.missing(&harness.activity()?) {
                 Some(what) => Some(format!("{what} is missing")),
@@ -92,7 +92,7 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
         }
         harness.terminate(id)?;
         harness.expect_stopped("Terminate of a resource whose Online has failed")?;
-        harness.calm()?;
+        harness.end_disturbance()?;
         harness.online(id).context("after a call had failed once")?;
         harness.terminate(id)
     })?;
@@ -112,7 +112,7 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     let mut tried = fail_each(fixture, &mut harness, points, |harness, point| {
         harness.arm(Fault::Fail(point.site)).and_then(|()| controls(harness))
     })?;
-    harness.calm()?;
+    harness.end_disturbance()?;
 
     let polls = |harness: &mut Harness| harness.looks_alive(id).and_then(|_| harness.is_alive(id)).map(drop);
     harness.online(id).context("after calls of control codes had failed")?;
@@ -136,7 +136,7 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
             work(harness)?;
             harness.terminate(id)?;
             harness.expect_stopped("Terminate has returned")?;
-            harness.calm()
+            harness.end_disturbance()
         })?;
     }
     fixture.close(harness, id)?;

@@ -63,7 +63,7 @@ impl Instrumentation {
 macro_rules! questions {
     ($($method:ident: $name:ident -> $type:ty;)*) => {$(
         pub(super) fn $method(&mut self) -> Result<$type> {
-            match self.tell(Command::$name)? {
+            match self.instruct(Command::$name)? {
                 Reply::$name(answer) => Ok(answer),
                 other => Err(anyhow!("the verifier answered {other:?}")),
             }
@@ -79,23 +79,23 @@ impl Harness {
         progress: Progress -> Progress;
     }
 
-    pub(super) fn tell(&mut self, command: Command) -> Result<Reply> {
+    pub(super) fn instruct(&mut self, command: Command) -> Result<Reply> {
         let Some(instrumentation) = &self.instrumentation else { bail!("this monitor has no verifier") };
         instrumentation.ask(&command).ok_or_else(|| self.crash_error())
     }
 
-    /// Until [`Harness::calm`], the monitor's warnings do not count.
+    /// Until [`Harness::end_disturbance`], the monitor's warnings do not count.
     pub(super) fn arm(&mut self, fault: Fault) -> Result<()> {
         self.evidence.lock().is_disturbed = true;
-        self.tell(Command::Arm(fault)).map(drop)
+        self.instruct(Command::Arm(fault)).map(drop)
     }
 
     pub(super) fn disarm(&mut self) -> Result<()> {
-        self.tell(Command::Disarm).map(drop)
+        self.instruct(Command::Disarm).map(drop)
     }
 
     /// The disturbance is over, and so are the failures that it has caused.
-    pub(super) fn calm(&mut self) -> Result<()> {
+    pub(super) fn end_disturbance(&mut self) -> Result<()> {
         self.disarm()?;
         self.unsolicited_statuses(Duration::ZERO)?;
         self.evidence.lock().is_disturbed = false;
@@ -104,7 +104,7 @@ impl Harness {
 
     /// Runs `work`, and returns the calls that the library has made meanwhile.
     pub(super) fn record(&mut self, work: impl FnOnce(&mut Harness) -> Result<()>) -> Result<Recording> {
-        self.tell(Command::Record)?;
+        self.instruct(Command::Record)?;
         work(self)?;
         self.recording()
     }

@@ -315,7 +315,7 @@ fn shows(recording: &Recording, value: &Value) -> bool {
 
 /// Brings the resource online and terminates it. Returns the outcome, and whether the value was used.
 fn is_used(harness: &mut Harness, id: u128, value: &Value) -> Result<(Option<bool>, bool)> {
-    harness.tell(Command::Record)?;
+    harness.instruct(Command::Record)?;
     let outcome = try_online(harness, id)?;
     let is_shown = shows(&harness.recording()?, value);
     harness.terminate(id)?;
@@ -405,7 +405,7 @@ fn change_while_online(
     must_show: bool,
 ) -> Result<()> {
     harness.online(id)?;
-    harness.tell(Command::Record)?;
+    harness.instruct(Command::Record)?;
     let code = send(harness, id, SET, name, value)?;
     let place = harness.result_of("ResourceControl")?;
     if code == ERROR_SUCCESS

@@ -65,7 +65,7 @@ fn sabotage(fixture: &mut CaseFixture) -> CaseResult {
             harness.online(id)?;
             harness.expect_alive(id, "right after Online")?;
             harness.arm(Fault::Outside)?;
-            harness.tell(command.clone())?;
+            harness.instruct(command.clone())?;
             harness.wait_until(STOP_TIMEOUT, |harness| {
                 Ok(command != Command::Signal(Signal::Kill) || count(&harness.activity()?, Kind::Process) == 0)
             })
@@ -80,7 +80,7 @@ fn sabotage(fixture: &mut CaseFixture) -> CaseResult {
                 harness.looks_alive(id)?;
                 harness.is_alive(id)?;
                 harness.terminate(id)?;
-                harness.calm()
+                harness.end_disturbance()
             })?;
         }
         // A move may begin before a poll has noticed.
@@ -153,7 +153,7 @@ fn expect_failure(
 fn recover(harness: &mut Harness, id: u128, what: &str) -> Result<()> {
     harness.terminate(id)?;
     harness.expect_stopped("Terminate has returned")?;
-    harness.calm()?;
+    harness.end_disturbance()?;
     harness.online(id).with_context(|| format!("after {what}"))?;
     harness.expect_alive(id, &format!("at its restart after {what}"))?;
     harness.terminate(id)
@@ -167,7 +167,7 @@ fn fail_threads(fixture: &CaseFixture, harness: &mut Harness, id: u128, footprin
     harness.wait_until_idle()?;
     let mut points = Vec::new();
     if count(&harness.activity()?, Kind::Thread) > 0 {
-        harness.tell(Command::Record)?;
+        harness.instruct(Command::Record)?;
         harness.wait_until(RECURRENCE_TIME, |harness| {
             Ok(harness.recording()?.points.iter().any(|point| point.can_fail))
         })?;
@@ -213,7 +213,7 @@ fn frozen_application(fixture: &mut CaseFixture) -> CaseResult {
         return Ok("it starts no process".into());
     }
     let freeze = |harness: &mut Harness| {
-        harness.arm(Fault::Outside).and_then(|()| harness.tell(Command::Signal(Signal::Freeze)))
+        harness.arm(Fault::Outside).and_then(|()| harness.instruct(Command::Signal(Signal::Freeze)))
     };
     freeze(&mut harness)?;
     terminate_frozen(&mut harness, id)?;
@@ -221,7 +221,7 @@ fn frozen_application(fixture: &mut CaseFixture) -> CaseResult {
     harness.online(id)?;
     freeze(&mut harness)?;
     is_alive_while_frozen(&mut harness, id)?;
-    harness.tell(Command::Signal(Signal::Thaw))?;
+    harness.instruct(Command::Signal(Signal::Thaw))?;
     harness.terminate(id)?;
 
     harness.online(id)?;
@@ -235,7 +235,7 @@ fn frozen_application(fixture: &mut CaseFixture) -> CaseResult {
         let text = "Offline itself waits here for the application to end; if that can take long, leave it to a worker and return 997";
         fixture.evidence.report(Finding::warning(Rule::Slow, text, thread.stack));
     }
-    harness.tell(Command::Signal(Signal::Thaw))?;
+    harness.instruct(Command::Signal(Signal::Thaw))?;
     harness.wait_for_status(id, request)?;
     recover(&mut harness, id, "its application was frozen")?;
     fixture.close(harness, id)?;
@@ -259,9 +259,9 @@ fn terminate_frozen(harness: &mut Harness, id: u128) -> Result<()> {
     } else {
         harness.report_stuck(Rule::Slow, "Terminate waits for an application that hangs, and does not kill it");
     }
-    harness.tell(Command::Signal(Signal::Thaw))?;
+    harness.instruct(Command::Signal(Signal::Thaw))?;
     harness.wait_for_status(id, request)?;
-    harness.calm()
+    harness.end_disturbance()
 }
 
 fn failed_start(fixture: &mut CaseFixture) -> CaseResult {

@@ -102,7 +102,7 @@ fn both_sides(
 /// Reports what is left, and ends the case then: it would be found again and again.
 fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Result<()> {
     anyhow::ensure!(footprint.expect_gone(harness, when)?, "something is left of the resource after {when}");
-    harness.calm()
+    harness.end_disturbance()
 }
 
 fn of_online(fixture: &mut CaseFixture) -> CaseResult {
@@ -305,7 +305,7 @@ fn of_arbitrate(fixture: &mut CaseFixture) -> CaseResult {
             let other = second.start_call(id, EntryPoint::Arbitrate);
             // No longer: an owner that is silent for long may rightly be taken for dead.
             second.wait_until(OVERLAP_TIME, |harness| Ok(harness.has_outcome(id, other)))?;
-            first.tell(Command::Disarm)?;
+            first.instruct(Command::Disarm)?;
             let outcomes = [first.wait_for_status(id, request)?, second.wait_for_status(id, other)?];
             [&mut first, &mut second]
                 .into_iter()
@@ -341,7 +341,7 @@ fn take_device_away(owner: &mut Harness, challenger: &mut Harness, id: u128) -> 
         return Ok(());
     };
     owner.arm(Fault::Outside)?;
-    owner.tell(Command::RemoveFiles(activity.files.into_iter().map(|(path, _)| path).collect()))?;
+    owner.instruct(Command::RemoveFiles(activity.files.into_iter().map(|(path, _)| path).collect()))?;
     let has_won = challenger.call_and_wait(id, EntryPoint::Arbitrate)? == Status::Arbitrated { code: ERROR_SUCCESS };
     let has_one_lost = |owner: &mut Harness| {
         challenger.unsolicited_statuses(Duration::ZERO)?;

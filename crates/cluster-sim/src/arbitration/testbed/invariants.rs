@@ -1,7 +1,7 @@
 //! Checks the [`Invariant`]s. A state counts only if time passes in it.
 
 use super::Testbed;
-use super::node::{Instance, Knowledge, Node};
+use super::node::{Instance, Node, Staleness};
 use crate::arbitration::{Invariant, Violation};
 
 /// What the checks remember.
@@ -45,7 +45,7 @@ impl Testbed {
     }
 
     pub(super) fn has_healthy_owner(&self) -> bool {
-        let is_owner = |instance: &Instance| instance.believes && instance.knowledge == Knowledge::Current;
+        let is_owner = |instance: &Instance| instance.believes && instance.staleness == Staleness::Current;
         self.instances().any(|(node, instance)| is_owner(instance) && node.is_healthy(self.now_ms))
     }
 
@@ -67,7 +67,7 @@ impl Testbed {
             (self.watch.stale_since, self.watch.is_overlapping) = (None, false);
             return;
         }
-        let informed = owners().filter(|(_, instance)| instance.knowledge == Knowledge::Current);
+        let informed = owners().filter(|(_, instance)| instance.staleness == Staleness::Current);
         let names: Vec<&str> = informed.map(|(node, _)| node.initiator.node.as_str()).collect();
         if names.len() < 2 {
             let since = *self.watch.stale_since.get_or_insert(self.now_ms);

@@ -14,7 +14,7 @@ use cluster_api::simulation::{self, Command, Entry, Report};
 
 use self::device_calls::Call;
 use self::invariants::Watch;
-use self::node::{Instance, Knowledge, Node};
+use self::node::{Instance, Node, Staleness};
 use super::sequence::EventKind;
 use super::{Action, Algorithm, Attempt, Error, Invariant, LogLine, Outcome};
 
@@ -341,7 +341,7 @@ impl Testbed {
     fn hold_up(&mut self, id: u32, until_ms: u64) {
         let node = self.node(id);
         node.held_until = node.held_until.max(until_ms);
-        node.instance.iter_mut().for_each(|instance| instance.knowledge = Knowledge::Stale);
+        node.instance.iter_mut().for_each(|instance| instance.staleness = Staleness::Stale);
         self.disturb(id);
     }
 

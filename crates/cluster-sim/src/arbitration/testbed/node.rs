@@ -46,7 +46,7 @@ pub(super) struct Instance {
     pub(super) is_online: bool,
     /// The node has had no fault since its last Arbitrate began.
     pub(super) is_undisturbed: bool,
-    pub(super) knowledge: Knowledge,
+    pub(super) staleness: Staleness,
 }
 
 pub(super) struct RunningCall {
@@ -58,7 +58,7 @@ pub(super) struct RunningCall {
 
 /// Whether a node has had the chance to find out what happened while it was held up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Knowledge {
+pub(super) enum Staleness {
     Stale,
     /// One call has failed since.
     Warned,
@@ -130,7 +130,7 @@ impl Instance {
             believes: false,
             is_online: false,
             is_undisturbed: false,
-            knowledge: Knowledge::Current,
+            staleness: Staleness::Current,
         }
     }
 
@@ -173,17 +173,17 @@ impl Instance {
 
     /// A call that was sent after the node was last held up has ended.
     pub(super) fn learn(&mut self, is_answered: bool) {
-        self.knowledge = match self.knowledge {
-            Knowledge::Stale if !is_answered => Knowledge::Warned,
-            Knowledge::Stale | Knowledge::Warned | Knowledge::Informed => Knowledge::Informed,
-            Knowledge::Current => Knowledge::Current,
+        self.staleness = match self.staleness {
+            Staleness::Stale if !is_answered => Staleness::Warned,
+            Staleness::Stale | Staleness::Warned | Staleness::Informed => Staleness::Informed,
+            Staleness::Current => Staleness::Current,
         };
     }
 
     /// The code has acted on what it knows: it sleeps, or returns from Arbitrate.
     pub(super) fn go_on(&mut self) {
-        if self.knowledge == Knowledge::Informed {
-            self.knowledge = Knowledge::Current;
+        if self.staleness == Staleness::Informed {
+            self.staleness = Staleness::Current;
         }
     }
 }

@@ -5,7 +5,7 @@ use libc::{EACCES, EADDRINUSE, EAGAIN, ECONNREFUSED, EMFILE, ENOSPC, EWOULDBLOCK
 use super::super::effects::Action::{
     Acquire, ChangeProcess, Exit, Lock, Other, Release, Sleep, StartThread, System, Unwind, Wait,
 };
-use super::super::effects::Returns::{Code, Integer, Nothing, Pointer};
+use super::super::effects::ReturnConvention::{Code, Integer, Nothing, Pointer};
 use super::super::effects::{Behaviour, Output};
 use super::super::imports::Effect;
 use super::super::locks::Operation;

@@ -4,7 +4,7 @@ use super::super::cluster_api;
 use super::super::effects::Action::{
     Acquire, ChangeProcess, Cluster, Exit, Lock, Other, Release, Sleep, StartThread, System, Wait,
 };
-use super::super::effects::Returns::{Bool, Boolean, Code, Integer, Nothing, Pointer};
+use super::super::effects::ReturnConvention::{Bool, Boolean, Code, Integer, Nothing, Pointer};
 use super::super::effects::{Behaviour, Output};
 use super::super::imports::Effect;
 use super::super::locks::Operation;
