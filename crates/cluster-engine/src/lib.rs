@@ -18,6 +18,7 @@
 //! | `context`, `outbox` | what all of these read (identity, time, state), and where they put their effects |
 //! | `network_layout` | which nodes of a simulation or a lab are on which network |
 //! | `notice` | entries for the cluster log and the event history |
+//! | [`wording`] | plurals and lists in sentences |
 
 #![forbid(unsafe_code)]
 // A pure crate: see clippy.toml.
@@ -39,6 +40,7 @@ pub mod replica;
 pub mod state;
 mod topology;
 mod witness;
+pub mod wording;
 
 pub use config::{ApplyMode, EngineConfig, EngineSabotage};
 pub use consensus::proposals::CLIENT_TIMEOUT;

@@ -1,7 +1,6 @@
 //! Builds the C libraries that the tests load, once per test process.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::OnceLock;
 
 pub(crate) fn misbehave_library() -> &'static Path {
@@ -25,19 +24,7 @@ pub(crate) fn mailbox_library() -> &'static Path {
 }
 
 fn compile(name: &str, source: &str) -> PathBuf {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in a workspace");
     let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}-testing.so"));
-    // Tests may run in processes of their own, at the same time.
-    let temp_path = library.with_extension(std::process::id().to_string());
-    let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
-    let output = Command::new(&compiler)
-        .current_dir(root)
-        .args(["-shared", "-fPIC", "-pthread", "-I", "resapi-sys-mock/include"])
-        .args([source, "-o"])
-        .arg(&temp_path)
-        .output()
-        .unwrap_or_else(|error| panic!("{compiler} cannot be started ({error}); install a C compiler or set CC"));
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    std::fs::rename(&temp_path, &library).expect("the folder of the tests is writable");
+    c_fixtures::compile_library(source, &library, &[]);
     library
 }

@@ -4,13 +4,9 @@
 mod cargo_command;
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::OnceLock;
 
-/// The root of the workspace.
-pub(crate) fn workspace_root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is in a workspace")
-}
+pub(crate) use c_fixtures::workspace_root;
 
 /// `tests/fixtures/misbehaving.c`.
 pub(crate) fn misbehaving_library() -> &'static Path {
@@ -75,19 +71,8 @@ pub(crate) fn cluster_api_dir() -> &'static Path {
 pub(crate) fn compile_linked(source: &str, dir: &Path, api_dir: &Path) -> PathBuf {
     let (file, library) = (dir.join("linked.c"), dir.join(format!("liblinked{}", std::env::consts::DLL_SUFFIX)));
     std::fs::write(&file, source).expect("the folder is writable");
-    let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
-    let output = Command::new(&compiler)
-        .current_dir(workspace_root())
-        .args(["-shared", "-fPIC", "-pthread", "-Wall", "-Wextra", "-Werror", "-I", "resapi-sys-mock/include"])
-        .arg(&file)
-        .arg("-o")
-        .arg(&library)
-        .arg(format!("-L{}", api_dir.display()))
-        .arg(format!("-Wl,-rpath,{}", api_dir.display()))
-        .args(["-lresutils", "-lclusapi"])
-        .output()
-        .unwrap_or_else(|error| panic!("{compiler} cannot be started ({error}); install a C compiler or set CC"));
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let (search_path, run_path) = (format!("-L{}", api_dir.display()), format!("-Wl,-rpath,{}", api_dir.display()));
+    c_fixtures::compile_library(&file, &library, &[search_path.as_str(), run_path.as_str(), "-lresutils", "-lclusapi"]);
     library
 }
 
@@ -104,28 +89,7 @@ pub(crate) fn build_variant(library: &Path, source: &str, placeholder: &str, rep
 pub(crate) fn compile(source: &str) -> PathBuf {
     let name = Path::new(source).file_stem().and_then(|stem| stem.to_str()).expect("a plain name");
     let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}{}", std::env::consts::DLL_SUFFIX));
-    // Renamed when complete: another test process may be loading the same file.
-    let temp_path = library.with_extension(std::process::id().to_string());
-    let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
-    let output = Command::new(&compiler)
-        .current_dir(workspace_root())
-        .args([
-            "-shared",
-            "-fPIC",
-            "-pthread",
-            "-Wall",
-            "-Wextra",
-            "-Werror",
-            "-I",
-            "resapi-sys-mock/include",
-            source,
-            "-o",
-        ])
-        .arg(&temp_path)
-        .output()
-        .unwrap_or_else(|error| panic!("{compiler} cannot be started ({error}); install a C compiler or set CC"));
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    std::fs::rename(&temp_path, &library).expect("the folder of the tests is writable");
+    c_fixtures::compile_library(source, &library, &[]);
     library
 }
 

@@ -4,7 +4,6 @@
 #![allow(dead_code, unreachable_pub)] // each test program uses its own part of this
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use clusres::environment::{self, NodeEnvironment};
@@ -78,15 +77,8 @@ impl TestCluster {
 
 /// Compiles the fixture that daemonizes and writes its pid to the file named by its argument. Returns its path.
 pub fn build_daemon() -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let program = folder.join("classical-daemon");
-    // Tests run as several processes at the same time.
-    let temp_output = folder.join(format!("classical-daemon.{}", std::process::id()));
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/daemon.c");
-    let mut command = Command::new("cc");
-    let compiled = command.args(["-Wall", "-Wextra", "-Werror", source, "-o"]).arg(&temp_output).status();
-    assert!(compiled.expect("a C compiler named cc; install gcc or clang").success());
-    std::fs::rename(&temp_output, &program).expect("the folder of the tests is writable");
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("classical-daemon");
+    c_fixtures::compile_program("crates/clusres/tests/fixtures/daemon.c", &program);
     program
 }
 

@@ -106,6 +106,19 @@ pub enum ArbitrationStep {
 }
 
 impl ArbitrationStep {
+    /// Every step.
+    pub const ALL: [ArbitrationStep; 9] = [
+        ArbitrationStep::Needed,
+        ArbitrationStep::Challenge,
+        ArbitrationStep::Said,
+        ArbitrationStep::Won,
+        ArbitrationStep::Lost,
+        ArbitrationStep::TakenOver,
+        ArbitrationStep::Refused,
+        ArbitrationStep::Hosted,
+        ArbitrationStep::Ended,
+    ];
+
     /// The name used in JSON and on the dashboard.
     #[must_use]
     pub fn as_str(self) -> &'static str {

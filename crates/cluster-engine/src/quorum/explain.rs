@@ -8,6 +8,7 @@ use cluster_api::NodeId;
 
 use super::model::{Voter, Votes};
 use super::rules::{QuorumStatus, WitnessAccess, quorum_status, rebalance, votes_needed};
+use crate::wording::{join_list, pluralize};
 
 /// Explains the votes for `cluster quorum show` and the dashboard: who has one, how many are needed and present, the
 /// effect of each single failure, and how many simultaneous failures are tolerated.
@@ -164,18 +165,10 @@ impl Explainer<'_> {
                 Voter::Witness(kind) => format!("the {kind}"),
             })
             .collect();
-        match names.split_last() {
-            None => "nobody".to_owned(),
-            Some((last, [])) => last.clone(),
-            Some((last, first)) => format!("{} {conjunction} {last}", first.join(", ")),
-        }
+        if names.is_empty() { "nobody".to_owned() } else { join_list(&names, conjunction) }
     }
 }
 
 fn witness_access(witness_healthy: bool) -> WitnessAccess {
     if witness_healthy { WitnessAccess::Reachable } else { WitnessAccess::Unreachable }
-}
-
-fn pluralize(count: usize, singular: &str, plural: &str) -> String {
-    format!("{count} {}", if count == 1 { singular } else { plural })
 }

@@ -1,6 +1,7 @@
 //! The sentences of a forecast.
 
 use cluster_engine::state::GroupState;
+use cluster_engine::wording::join_list;
 
 use super::run::{GroupResult, RunResult};
 use super::{GroupForecast, QuorumForecast};
@@ -119,14 +120,10 @@ pub(super) fn range(min_ms: u64, max_ms: u64) -> String {
 
 /// `a, b and c`.
 pub(super) fn list(items: &[String], conjunction: &str) -> String {
-    match items {
-        [] => String::new(),
-        [only] => only.clone(),
-        _ if items.len() > MAX_LISTED + 1 => {
-            format!("{} {conjunction} {} more", items[..MAX_LISTED].join(", "), items.len() - MAX_LISTED)
-        }
-        [first @ .., last] => format!("{} {conjunction} {last}", first.join(", ")),
+    if items.len() > MAX_LISTED + 1 {
+        return format!("{} {conjunction} {} more", items[..MAX_LISTED].join(", "), items.len() - MAX_LISTED);
     }
+    join_list(items, conjunction)
 }
 
 /// `n1 is down.` or `n1 and n2 are down.`; `None` without names.

@@ -34,7 +34,6 @@ pub struct AcknowledgedWrites {
     /// In order, so that a read can record how many there were when it began.
     acknowledged: Vec<String>,
     pending_reads: VecMap<u64, usize>,
-    completed_reads: usize,
     lineage: Lineage,
     force_count: u64,
 }
@@ -54,12 +53,6 @@ impl AcknowledgedWrites {
     #[must_use]
     pub fn count(&self) -> usize {
         self.acknowledged.len()
-    }
-
-    /// How many reads were answered.
-    #[must_use]
-    pub fn read_count(&self) -> usize {
-        self.completed_reads
     }
 
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
@@ -84,7 +77,6 @@ impl AcknowledgedWrites {
             }
             self.acknowledged.extend(name);
             let (Some(count), Some(state)) = (writes_before_read, cx.world.state_of(*node)) else { continue };
-            self.completed_reads += 1;
             // Only the most recent writes are likely to be missing.
             let recent = self.acknowledged.iter().take(count).rev().take(32);
             if let Some(lost) = recent.into_iter().find(|name| !has_value(state, name)) {

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) use cluster_engine::wording::plural;
+
 use super::output::{NamedKind, Text, TextPart};
 use super::record::Cuts;
 
@@ -113,11 +115,6 @@ pub(super) fn list(items: Vec<Text>) -> Text {
         _ if index + 1 == count => text!("{} and {}", text, item),
         _ => text!("{}, {}", text, item),
     })
-}
-
-/// The word for one, or that for any other number.
-pub(super) fn plural(count: usize, one: &'static str, many: &'static str) -> &'static str {
-    if count == 1 { one } else { many }
 }
 
 /// A length of time as a history writes it: `40 ms`, `1.6 s`, `12 s`, `3 min`, `2.5 h`.

@@ -10,6 +10,7 @@ use cluster_engine::quorum::{
     Layout, SequentialFailures, Side, SimultaneousFailures, SiteFailure, SiteFailureKind, Split, SurvivalTable, Voter,
     explain, explore_layout, votes_needed,
 };
+use cluster_engine::wording::pluralize;
 use serde_json::{Value, json};
 
 use crate::args::Explore;
@@ -36,7 +37,7 @@ pub(crate) fn run(options: &Explore, is_json: bool, out: &mut dyn Write) -> Resu
 
 fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
     let votes = &table.start;
-    let nodes = pluralize(votes.nodes.len(), "node");
+    let nodes = pluralize(votes.nodes.len(), "node", "nodes");
     let dynamic = if votes.dynamic_quorum { "on" } else { "off" };
     let mut text = format!("{nodes}, {}, dynamic quorum {dynamic}\n\n", table.model);
     for sentence in explain_votes(layout, table) {
@@ -254,13 +255,9 @@ fn join_voters(layout: &Layout, voters: &[Voter], separator: &str) -> String {
 fn describe_losses(nodes: u32, witness: bool) -> String {
     match (nodes, witness) {
         (0, _) => "the witness".to_owned(),
-        (_, false) => pluralize(nodes as usize, "node"),
-        (_, true) => format!("{}, the witness", pluralize(nodes as usize, "node")),
+        (_, false) => pluralize(nodes as usize, "node", "nodes"),
+        (_, true) => format!("{}, the witness", pluralize(nodes as usize, "node", "nodes")),
     }
-}
-
-fn pluralize(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// `part` as a rounded percentage of `total`; empty when `total` is 0.

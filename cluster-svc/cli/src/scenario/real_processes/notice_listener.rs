@@ -111,18 +111,7 @@ fn parse_time(text: &str) -> Option<Time> {
 }
 
 fn parse_step(name: &str) -> Option<ArbitrationStep> {
-    let all = [
-        ArbitrationStep::Needed,
-        ArbitrationStep::Challenge,
-        ArbitrationStep::Said,
-        ArbitrationStep::Won,
-        ArbitrationStep::Lost,
-        ArbitrationStep::TakenOver,
-        ArbitrationStep::Refused,
-        ArbitrationStep::Hosted,
-        ArbitrationStep::Ended,
-    ];
-    all.into_iter().find(|step| step.as_str() == name)
+    ArbitrationStep::ALL.into_iter().find(|step| step.as_str() == name)
 }
 
 #[cfg(test)]

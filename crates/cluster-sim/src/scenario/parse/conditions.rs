@@ -19,18 +19,6 @@ const NODE_STATES: [&str; 4] = ["Up", "Down", "Paused", "Joining"];
 const NETWORK_STATES: [&str; 4] = ["Up", "Partitioned", "Down", "Unavailable"];
 /// States of network interfaces, as clients see them.
 const INTERFACE_STATES: [&str; 4] = ["Up", "Unreachable", "Failed", "Unavailable"];
-/// The steps of an arbitration.
-const STEPS: [ArbitrationStep; 9] = [
-    ArbitrationStep::Needed,
-    ArbitrationStep::Challenge,
-    ArbitrationStep::Said,
-    ArbitrationStep::Won,
-    ArbitrationStep::Lost,
-    ArbitrationStep::TakenOver,
-    ArbitrationStep::Refused,
-    ArbitrationStep::Hosted,
-    ArbitrationStep::Ended,
-];
 
 pub(super) fn parse_at(tokens: &mut Tokens, _: &mut SymbolTable) -> ParseResult {
     let moment = match tokens.peek_name().and_then(parse_time_of_day) {
@@ -143,8 +131,8 @@ fn parse_outage(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition,
 }
 
 fn parse_arbitration_step(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition, SyntaxError> {
-    let word = tokens.one_of("a step of an arbitration", &STEPS.map(ArbitrationStep::as_str))?;
-    let step = STEPS.into_iter().find(|s| s.as_str() == word).unwrap_or(ArbitrationStep::Said);
+    let word = tokens.one_of("a step of an arbitration", &ArbitrationStep::ALL.map(ArbitrationStep::as_str))?;
+    let step = ArbitrationStep::ALL.into_iter().find(|s| s.as_str() == word).unwrap_or(ArbitrationStep::Said);
     let at = if tokens.accept("at") { Some(tokens.node(symbols)?) } else { None };
     Ok(Condition::Step { step, at })
 }

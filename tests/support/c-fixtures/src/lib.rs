@@ -1,0 +1,46 @@
+//! Compiles the C libraries and programs that the tests of single crates load or run, with `$CC` or else `cc`.
+//!
+//! A relative source path starts at the root of the workspace. Warnings are errors.
+
+use std::path::Path;
+use std::process::Command;
+
+/// The root of the workspace.
+#[must_use]
+pub fn workspace_root() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("the package is in a workspace")
+}
+
+/// Compiles one file into the resource library `output`. `link_args` follow the source.
+///
+/// # Panics
+/// If there is no C compiler, or compilation fails.
+pub fn compile_library(source: impl AsRef<Path>, output: &Path, link_args: &[&str]) {
+    let flags = ["-shared", "-fPIC", "-pthread", "-I", "resapi-sys-mock/include"];
+    compile(source.as_ref(), output, &[flags.as_slice(), link_args].concat());
+}
+
+/// Compiles one file into the program `output`.
+///
+/// # Panics
+/// As [`compile_library`].
+pub fn compile_program(source: impl AsRef<Path>, output: &Path) {
+    compile(source.as_ref(), output, &[]);
+}
+
+fn compile(source: &Path, output: &Path, args: &[&str]) {
+    // Renamed once complete: another test process may be loading the same file.
+    let unfinished = output.with_extension(std::process::id().to_string());
+    let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
+    let result = Command::new(&compiler)
+        .current_dir(workspace_root())
+        .args(["-Wall", "-Wextra", "-Werror"])
+        .arg(source)
+        .args(args)
+        .arg("-o")
+        .arg(&unfinished)
+        .output()
+        .unwrap_or_else(|error| panic!("{compiler} cannot be started ({error}); install a C compiler or set CC"));
+    assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stderr));
+    std::fs::rename(&unfinished, output).expect("the folder of the tests is writable");
+}
