@@ -88,9 +88,14 @@ fn assert_refused(lab: &RestClient, method: &str, path: &str, body: Value, code:
     assert!(response.code() == Some(code) && response.text.contains(part), "{method} {path}: {}", response.text);
 }
 
-/// Evicts a node, and waits until the lab has noticed and its service has exited.
+#[track_caller]
 fn evict(lab: &Lab, node: &str) {
-    lab.request_ok("DELETE", &format!("/nodes/{node}"), Value::Null);
+    let accepted = lab.request_ok("DELETE", &format!("/nodes/{node}?wait=60"), Value::Null);
+    assert!(accepted["Pending"] == false && accepted["Node"].is_null(), "{accepted}");
+}
+
+/// Waits until the lab has noticed an eviction, and the node's service has exited.
+fn wait_until_gone(lab: &Lab, node: &str) {
     lab.wait_until("/lab", |view| view["EvictedNodes"] == json!([node]) && lab.lab_node_status(node).is_null());
 }
 
@@ -137,8 +142,7 @@ fn detached_labs_are_found_by_name_and_ended_one_by_one() {
     session.assert_fails("cluster down --delete", "several labs run");
     session.assert_fails("cluster --cluster OTHER down --delete", "no lab 'OTHER' runs");
     session.run_ok("cluster --cluster SHOP rename STORE");
-    let names = || column(&session.json("cluster lab list"), "Name");
-    eventually(names, || names() == "MAIL STORE");
+    assert_eq!(column(&session.json("cluster lab list"), "Name"), "MAIL STORE");
 
     // A lab is found and ended while none of its nodes runs.
     session.run_ok("cluster --cluster STORE stop --wait");
@@ -147,7 +151,13 @@ fn detached_labs_are_found_by_name_and_ended_one_by_one() {
     assert!(Process::find(pid).is_none());
     assert_eq!(session.run_ok("ls -A shop"), "notes.txt\n");
 
+    // A lab that was killed has left its record, and another process has its id by now.
+    let lab_file = session.0.state_dir().join("wolfden/lab.json");
+    let mut records: Vec<Value> = serde_json::from_slice(&std::fs::read(&lab_file).expect("readable")).expect("JSON");
+    records.insert(0, json!({ "url": shop["Url"], "pid": std::process::id(), "start_time": "1", "name": "OLD" }));
+    std::fs::write(&lab_file, json!(records).to_string()).expect("writable");
     assert!(session.run_ok("cluster down").contains("cluster up --dir"));
+    session.assert_fails("cluster --cluster MAIL down --delete", "clusters/mail");
     assert_eq!(session.processes(), []);
     assert!(Path::new(&json_text(&mail["Directory"])).join("n1/identity.json").exists());
     assert_eq!(session.json("cluster lab list"), json!([]));
@@ -173,13 +183,19 @@ fn nodes_join_are_evicted_and_return() {
     check_refused_nodes(&lab, &test_dir);
 
     evict(&lab, "north");
+    wait_until_gone(&lab, "north");
     assert_eq!(column(&lab.post_and_wait("/lab/heal", Value::Null)["Nodes"], "Name"), "west east");
     assert_refused(&lab, "POST", "/lab/nodes/north/start?wait=1", json!({}), ERROR_INVALID_STATE, "lab add north");
     lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [["west", "east"]] }));
 
     // A join that the cluster refuses leaves nothing behind.
     lab.request_ok("PATCH", "/cluster", json!({ "Properties": { "AddEvictDelay": 600 } }));
-    assert_refused(&lab, "POST", "/lab/nodes", json!({ "Name": "south" }), ERROR_INVALID_STATE, "AddEvictDelay");
+    for name in ["south", "north"] {
+        let response = lab.request("POST", "/lab/nodes", json!({ "Name": name }));
+        let is_explained =
+            ["refused: ", "Try again in", "AddEvictDelay"].iter().all(|part| response.text.contains(part));
+        assert!(response.code() == Some(ERROR_INVALID_STATE) && is_explained, "{}", response.text);
+    }
     assert_eq!(
         (test_dir.lab_dir().join("south").exists(), &lab.get("/lab")["EvictedNodes"]),
         (false, &json!(["north"]))
@@ -201,10 +217,11 @@ fn nodes_join_are_evicted_and_return() {
     assert_eq!(lab.post_and_wait("/groups/Web/move", json!({ "Node": "north" }))["Group"]["OwnerNode"], "north");
 
     evict(&lab, "n4");
-    assert!(run_cli(&test_dir, &["lab", "remove", "n4"]).status.success());
+    let output = run_cli(&test_dir, &["lab", "remove", "n4"]);
+    assert!(output.status.success(), "{}", combined_output(&output));
     assert!(!test_dir.lab_dir().join("n4").exists() && lab.get("/lab")["EvictedNodes"].is_null());
 
-    // An evicted node also returns when it is named at the start of the lab.
+    // The node that usually answers for the lab is evicted just before the end. It returns when it is named at the start.
     evict(&lab, "east");
     lab.shutdown();
     let lab = up(&test_dir, "--node east");
@@ -301,7 +318,7 @@ fn spare_disk_becomes_a_resource_and_is_available_again() {
     let fields = ["Name", "OwnerGroup", "ResourceType", "State"].map(|field| json_text(&resource[field]));
     assert_eq!(fields, ["Cluster Disk 1", "Available Storage", "Physical Disk", "Online"]);
     assert_eq!(lab.get("/resources/Cluster%20Disk%201/parameters")["DiskIdGuid"]["Value"], disks[1]["Id"]);
-    assert_refused(&lab, "POST", "/disks/disk2/resource", json!({}), ERROR_OBJECT_ALREADY_EXISTS, "Cluster Disk 1");
+    assert_refused(&lab, "POST", "/disks/DISK2/resource", json!({}), ERROR_OBJECT_ALREADY_EXISTS, "Cluster Disk 1");
     assert_refused(&lab, "POST", "/disks/9/resource", json!({}), ERROR_FILE_NOT_FOUND, "no disk '9'");
 
     // The id alone selects a disk, for the resource and for the witness on it.

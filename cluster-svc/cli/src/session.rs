@@ -76,10 +76,8 @@ impl Session {
             return Session::new(&Common { endpoint: Some(lab.url), ..common.clone() }, out);
         }
         let explicit = common.endpoint.clone().filter(|_| name.is_none());
-        if common.endpoint.is_none() {
-            warn_of_other_labs();
-        }
-        let address = explicit.or_else(local_endpoint).unwrap_or_else(default_address);
+        let newest = if common.endpoint.is_none() { choose_newest_lab() } else { None };
+        let address = explicit.or(newest).or_else(local_endpoint).unwrap_or_else(default_address);
         let token = match token::discover_token(&address) {
             Ok(token) => token,
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
@@ -198,12 +196,15 @@ impl Session {
         self.print(&accepted, || {
             if self.is_legacy { output_format::render_accepted(&accepted) } else { format_accepted(&accepted) }
         })?;
-        let Some(seconds) = self.wait else { return Ok(None) };
-        if accepted.pending {
-            let message = format!("it was accepted, but has not settled in {seconds} seconds; the operation continues");
-            return Err(state_not_reached(ERROR_IO_PENDING, message));
-        }
-        Ok(Some(accepted))
+        self.check_settled(&accepted)?;
+        Ok(self.wait.map(|_| accepted))
+    }
+
+    /// Fails if `--wait` has run out before the object settled.
+    pub(super) fn check_settled(&self, accepted: &Accepted) -> Result<()> {
+        let Some(seconds) = self.wait.filter(|_| accepted.pending) else { return Ok(()) };
+        let message = format!("it was accepted, but has not settled in {seconds} seconds; the operation continues");
+        Err(state_not_reached(ERROR_IO_PENDING, message))
     }
 
     /// Requests a change and waits up to `wait` seconds for its object to settle. The wait uses separate read-only
@@ -220,15 +221,7 @@ impl Session {
             match poll.wait(seconds).await {
                 Ok(settled) => {
                     outage = Outage::default();
-                    // Keep what only the response to the change had, and the last state of an object that is now deleted.
-                    accepted = Accepted {
-                        note: settled.note.or(accepted.note),
-                        id: settled.id.or(accepted.id),
-                        node: settled.node.or(accepted.node),
-                        group: settled.group.or(accepted.group),
-                        resource: settled.resource.or(accepted.resource),
-                        ..settled
-                    };
+                    accepted = merge_poll(accepted, settled);
                 }
                 Err(error) if !remaining.is_zero() && outage.should_retry(&error, due) => {
                     tokio::time::sleep(RETRY_INTERVAL).await;
@@ -243,15 +236,32 @@ impl Session {
     }
 }
 
-/// Says which lab is meant when several run.
-fn warn_of_other_labs() {
-    if let [newest, others @ ..] = cluster_lab::running_labs().as_slice()
-        && !others.is_empty()
-    {
+/// The result of a poll, with what only the response to the change had. An object that has settled without a state is deleted.
+fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
+    let merged = Accepted { note: earlier.note, id: earlier.id, ..poll };
+    if !merged.pending {
+        return merged;
+    }
+    // A node that is stopping has no state to tell, and the next poll needs the object's id.
+    Accepted {
+        node: merged.node.or(earlier.node),
+        group: merged.group.or(earlier.group),
+        resource: merged.resource.or(earlier.resource),
+        quorum: merged.quorum.or(earlier.quorum),
+        ..merged
+    }
+}
+
+/// The address of the newest lab that runs. If there are others, it says so.
+fn choose_newest_lab() -> Option<String> {
+    let labs = cluster_lab::running_labs();
+    let (newest, others) = labs.split_first()?;
+    if !others.is_empty() {
         let describe = |lab: &cluster_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
         let (newest, others) = (&newest.url, others.iter().map(describe).collect::<Vec<_>>().join(", "));
         eprintln!("cluster: several labs run; this is the newest, {newest}. Choose another with --cluster: {others}");
     }
+    Some(newest.url.clone())
 }
 
 fn warn_of_stale_read() {

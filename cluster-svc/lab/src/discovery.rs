@@ -22,12 +22,22 @@ pub struct LabRecord {
     pub url: String,
     /// The lab's own process.
     pub pid: u32,
+    /// When that began, as [`process_info::start_time`] says. It tells the lab from a later process with the same id.
+    pub start_time: Option<String>,
     /// The name of its cluster.
     pub name: String,
     /// The names of the nodes that are not evicted.
     pub nodes: Vec<String>,
     /// Its folder.
     pub dir: String,
+}
+
+impl LabRecord {
+    /// Whether its cluster or one of its nodes has this name, in any case.
+    #[must_use]
+    pub fn has_name(&self, name: &str) -> bool {
+        self.nodes.iter().chain([&self.name]).any(|own| same(own, name))
+    }
 }
 
 /// This user's labs that still run, the newest first.
@@ -40,13 +50,16 @@ pub fn running_labs() -> Vec<LabRecord> {
 #[must_use]
 pub fn find_running_lab(name: &str) -> Option<LabRecord> {
     let labs = running_labs();
-    let with_node = || labs.iter().find(|lab| lab.nodes.iter().any(|node| same(node, name)));
+    let with_node = || labs.iter().find(|lab| lab.has_name(name));
     labs.iter().find(|lab| same(&lab.name, name)).or_else(with_node).cloned()
 }
 
 /// Puts this lab first. A failure is not fatal: the address can also be given by an option or a variable.
 pub(super) fn announce(lab: &LabState) {
-    let (record, url) = (own_record(lab), &lab.url);
+    let (pid, url) = (std::process::id(), &lab.url);
+    let dir = lab.directory.display().to_string();
+    let (name, nodes) = (lab.cluster_name(), lab.member_names());
+    let record = LabRecord { url: url.clone(), pid, start_time: start_time(pid), name, nodes, dir };
     let Some(path) = lab_file() else { return };
     lab.state().announced = Some(record.clone());
     let insert = |records: &mut Vec<LabRecord>| {
@@ -63,9 +76,10 @@ pub(super) fn announce(lab: &LabState) {
 
 /// Brings the record of an announced lab up to date, in its place.
 pub(super) fn update(lab: &LabState) {
-    let record = own_record(lab);
-    let previous = lab.state().announced.as_mut().map(|announced| std::mem::replace(announced, record.clone()));
-    if previous.is_some_and(|previous| previous != record) {
+    let Some(previous) = lab.state().announced.clone() else { return };
+    let record = LabRecord { name: lab.cluster_name(), nodes: lab.member_names(), ..previous.clone() };
+    if previous != record {
+        lab.state().announced = Some(record.clone());
         edit_or_warn(|records| {
             records.iter_mut().filter(|other| other.pid == record.pid).for_each(|own| own.clone_from(&record));
         });
@@ -80,9 +94,17 @@ pub(super) fn withdraw(lab: &LabState) {
     }
 }
 
-fn own_record(lab: &LabState) -> LabRecord {
-    let (name, nodes) = (lab.cluster_name(), lab.member_names());
-    LabRecord { url: lab.url.clone(), pid: std::process::id(), name, nodes, dir: lab.directory.display().to_string() }
+/// What selects this lab as the value of `--cluster`: its name, or its address if another lab answers to that name.
+pub(super) fn selector(lab: &LabState) -> String {
+    let name = lab.cluster_name();
+    match running_labs().iter().any(|other| other.url != lab.url && other.has_name(&name)) {
+        true => lab.url.clone(),
+        false => name,
+    }
+}
+
+fn start_time(pid: u32) -> Option<String> {
+    process_info::start_time(i32::try_from(pid).ok()?)
 }
 
 fn edit_or_warn(change: impl FnOnce(&mut Vec<LabRecord>)) {
@@ -110,6 +132,6 @@ fn edit(path: &Path, change: impl FnOnce(&mut Vec<LabRecord>)) -> io::Result<()>
 fn read_running(path: &Path) -> Vec<LabRecord> {
     let text = std::fs::read(path).unwrap_or_default();
     let mut records: Vec<LabRecord> = serde_json::from_slice(&text).unwrap_or_default();
-    records.retain(|record| i32::try_from(record.pid).ok().and_then(process_info::start_time).is_some());
+    records.retain(|record| record.start_time.is_some() && start_time(record.pid) == record.start_time);
     records
 }

@@ -199,6 +199,8 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     }
     remarks.extend(cluster_server::rest::missing_page_warning().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
+    let stay_stopped = |name| format!("{name} stays stopped because of --nodes; `cluster node start {name}` starts it");
+    remarks.extend(node_process::left_stopped(&lab.state).into_iter().map(stay_stopped));
     let name = lab.state.cluster_name();
     if cluster_name.as_ref().is_some_and(|wanted| !cluster_api::names::same(wanted, &name)) {
         remarks.push(format!("--name applies to a new cluster, and this folder has {name}; see `cluster rename`"));
@@ -220,7 +222,8 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         print_line!("Ctrl-C ends the cluster.");
         return Ok(());
     }
-    print_line!("It runs in the background. To end it: {} --cluster {name} down", banner::program_name());
+    let (program, selector) = (banner::program_name(), discovery::selector(&lab.state));
+    print_line!("It runs in the background. To end it: {program} --cluster {selector} down");
     let detached = DetachedLab {
         name,
         url: lab.url().to_owned(),
@@ -321,6 +324,7 @@ impl RunningLab {
         if let Err(error) = self.state.folder.write_holder(&self.url, true) {
             tracing::warn!("{error}");
         }
+        self.state.refresh_evictions().await;
         self.state.stop_all().await;
         self.abandon().await;
     }

@@ -5,6 +5,7 @@
 //! free id, and its old store is set aside.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use cluster_api::codes::win32;
 use cluster_api::rpc::Kind;
@@ -22,13 +23,20 @@ use super::node_actions::invalid_state;
 use super::node_list::{self, NodeRecord};
 use super::node_process::{self, LabNode};
 use super::options::MAX_NODES;
+use super::status_poll::NewestNode;
 use super::{discovery, networks, status_poll};
 
+/// How long nodes that are slow, or are electing a leader, may take to say who the members are.
+const MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
+const MEMBERS_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// How long the end of the lab, or a start of its nodes, is held up to learn of evictions.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Looks for evictions, unless that was done at this index of the log or is being done.
-pub(super) async fn follow(lab: Arc<LabState>, applied: u64) {
+pub(super) async fn follow(lab: Arc<LabState>, NewestNode { api, applied }: NewestNode) {
     let Ok(_guard) = lab.membership_change.try_lock() else { return };
     let is_compared = lab.state().compared_index == applied;
-    if !is_compared && lab.find_evictions().await {
+    if !is_compared && lab.find_evictions(&api).await {
         lab.state().compared_index = applied;
     }
 }
@@ -183,11 +191,22 @@ impl LabState {
         Ok(())
     }
 
-    /// Compares the lab's nodes with the cluster's; false if no node could tell. The caller holds `membership_change`.
-    pub(super) async fn find_evictions(&self) -> bool {
+    /// Learns of evictions since the last poll, if a node tells in time. Otherwise a later poll does.
+    pub(super) async fn refresh_evictions(&self) {
+        let refresh = async {
+            let Some(newest) = status_poll::poll_health(self).await else { return };
+            let _guard = self.membership_change.lock().await;
+            self.find_evictions(&newest.api).await;
+        };
+        let _ = tokio::time::timeout(REFRESH_TIMEOUT, refresh).await;
+    }
+
+    /// Compares the lab's nodes with those that the node at `api` knows; false if it could not tell. The caller holds
+    /// `membership_change`.
+    async fn find_evictions(&self, api: &str) -> bool {
         let joined = self.joined_nodes();
         // A local read is cheap, and nearly always shows that nothing has changed.
-        let Some(listed) = self.cluster_members(false).await else { return false };
+        let Some(listed) = self.members_known_at(api, false).await else { return false };
         if self.changed_nodes(&joined, &listed).is_empty() {
             return true;
         }
@@ -198,7 +217,7 @@ impl LabState {
     async fn read_evictions(&self) -> Option<Vec<String>> {
         // Before the read: a node that joins during it is not in its result.
         let joined = self.joined_nodes();
-        let listed = self.cluster_members(true).await?;
+        let listed = self.cluster_members().await?;
         for NodeRecord { name, is_evicted, .. } in self.changed_nodes(&joined, &listed) {
             if let Some(member) = self.state().members.get_mut(&name) {
                 member.is_evicted = !is_evicted;
@@ -215,11 +234,22 @@ impl LabState {
         Some(listed)
     }
 
-    async fn require_current_members(self: &Arc<LabState>) -> Result<Vec<String>, Refusal> {
-        status_poll::poll_health(self).await;
-        let text =
-            "the cluster has no quorum, so its members cannot change; start its nodes, or run `cluster lab heal`";
-        self.read_evictions().await.ok_or_else(|| Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text))
+    async fn require_current_members(&self) -> Result<Vec<String>, Refusal> {
+        let deadline = tokio::time::Instant::now() + MEMBERS_TIMEOUT;
+        loop {
+            status_poll::poll_health(self).await;
+            if let Some(members) = self.read_evictions().await {
+                return Ok(members);
+            }
+            let may_have_quorum =
+                |node: &LabNode| node.api().is_some() && (node.health.is_quorate || !node.health.is_responsive);
+            let is_undecided = self.state().members.values().any(may_have_quorum);
+            if !is_undecided || tokio::time::Instant::now() >= deadline {
+                let text = "the cluster has no quorum, so its members cannot change; start its nodes, or run `cluster lab heal`";
+                return Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text));
+            }
+            tokio::time::sleep(MEMBERS_RETRY_INTERVAL).await;
+        }
     }
 
     /// The nodes that have been members: a node writes its identity when it has been admitted.
@@ -235,15 +265,19 @@ impl LabState {
         records
     }
 
-    /// The names of the cluster's nodes, from the first node with quorum that answers.
-    async fn cluster_members(&self, is_consistent: bool) -> Option<Vec<String>> {
-        let path = format!("/api/v1/nodes?consistent={is_consistent}");
+    /// The names of the cluster's nodes, from the first node that can confirm that they are current.
+    async fn cluster_members(&self) -> Option<Vec<String>> {
         for api in status_poll::quorate_apis(self) {
-            if let Some(serde_json::Value::Array(nodes)) = self.get_json(&api, &path).await {
-                return Some(nodes.iter().filter_map(|node| node["Name"].as_str().map(str::to_owned)).collect());
+            if let Some(members) = self.members_known_at(&api, true).await {
+                return Some(members);
             }
         }
         None
+    }
+
+    async fn members_known_at(&self, api: &str, is_consistent: bool) -> Option<Vec<String>> {
+        let nodes = self.get_json(api, &format!("/api/v1/nodes?consistent={is_consistent}")).await?;
+        Some(nodes.as_array()?.iter().filter_map(|node| node["Name"].as_str().map(str::to_owned)).collect())
     }
 
     /// If this fails, the next lab in the folder finds out about evictions by itself.

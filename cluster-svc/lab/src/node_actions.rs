@@ -215,9 +215,7 @@ impl LabState {
     /// `POST /lab/start`: starts every node that is stopped and not evicted, all at the same time.
     pub(super) async fn start_stopped(self: &Arc<LabState>) -> Result<(), Refusal> {
         let is_stopped = |member: &LabNode| member.process == ServiceProcess::Stopped && !member.is_evicted;
-        if let Ok(_guard) = self.membership_change.try_lock() {
-            self.find_evictions().await;
-        }
+        self.refresh_evictions().await;
         let stopped: Vec<String> = {
             let state = self.state();
             state.members.iter().filter(|(_, m)| is_stopped(m)).map(|(name, _)| name.clone()).collect()

@@ -232,6 +232,12 @@ fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     (members, returning)
 }
 
+/// The members that the options leave out.
+pub(super) fn left_stopped(lab: &LabState) -> Vec<String> {
+    let (started, _) = nodes_to_start(lab);
+    lab.member_names().into_iter().filter(|name| !started.contains(name)).collect()
+}
+
 /// Starts the service of a node and waits until it is ready.
 ///
 /// # Errors

@@ -12,13 +12,14 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use cluster_api::codes::win32;
-use cluster_api::{Level, Refusal, RequestError};
+use cluster_api::{Level, Refusal, RequestError, names};
 use cluster_view::simulation::SimulationState;
 use cluster_view::{Accepted, parse_level};
 use serde_json::Value;
 
 use super::lab_state::LabState;
 use super::routes::Wait;
+use super::{discovery, status_poll};
 use cluster_server::http::{self, large_responses};
 use cluster_server::rest::consistency;
 use cluster_server::rest::error::ApiError;
@@ -74,17 +75,24 @@ enum ForwardOutcome {
 impl LabState {
     /// The APIs to try, the best first: those with quorum, those that answer, those that run.
     pub(super) fn ranked_apis(&self) -> Vec<String> {
+        self.ranked_apis_avoiding(None)
+    }
+
+    /// The same. The node with this name or id comes after its equals, as evicted nodes do.
+    fn ranked_apis_avoiding(&self, avoided: Option<&str>) -> Vec<String> {
         let state = self.state();
-        let mut ranked: Vec<(u8, String)> = state
+        let mut ranked: Vec<((u8, bool), String)> = state
             .members
-            .values()
-            .filter_map(|member| {
+            .iter()
+            .filter_map(|(name, member)| {
+                let has_id = |text: &str| state.id_of(member).is_some_and(|id| text.parse() == Ok(id));
+                let is_avoided = avoided.is_some_and(|text| names::same(text, name) || has_id(text));
                 let rank = match (member.health.is_quorate, member.health.is_responsive) {
                     (true, _) => 0,
                     (false, true) => 1,
                     (false, false) => 2,
                 };
-                Some((rank, member.api()?.to_owned()))
+                Some(((rank, is_avoided || member.is_evicted), member.api()?.to_owned()))
             })
             .collect();
         ranked.sort_by_key(|(rank, _)| *rank);
@@ -124,7 +132,9 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
     let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
     let forwarded = ForwardedRequest { method: &parts.method, path, headers: &parts.headers, body: &body };
     let (mut fallback, mut last_reason) = (None, String::new());
-    for api in lab.ranked_apis() {
+    // A node does not live to see its own eviction, so it could not wait for it.
+    let to_evict = parts.uri.path().strip_prefix("/api/v1/nodes/").filter(|_| parts.method == Method::DELETE);
+    for api in lab.ranked_apis_avoiding(to_evict) {
         match forwarded.send_to(&lab, &api).await {
             ForwardOutcome::Final(response) => return response,
             ForwardOutcome::Fallback(response) => drop(fallback.get_or_insert(response)),
@@ -190,6 +200,17 @@ impl ForwardedRequest<'_> {
         }
         ForwardOutcome::Unknown(format!("The node went away before it answered{reason}."))
     }
+}
+
+/// `/cluster`. A new name finds the lab as soon as the change is answered.
+pub(super) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) -> Response {
+    let is_change = !request.method().is_safe();
+    let response = forward(State(Arc::clone(&lab)), request).await;
+    if is_change && response.status().is_success() {
+        status_poll::poll_health(&lab).await;
+        discovery::update(&lab);
+    }
+    response
 }
 
 /// `POST /cluster/stop` and `POST /nodes/{node}/stop`. Only the lab can wait until the services have exited, and can be

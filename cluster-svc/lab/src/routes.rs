@@ -66,6 +66,7 @@ pub(super) fn routes(lab: Arc<LabState>, authenticator: &Authenticator) -> Route
         .route("/api/v1/dashboard", post(create_link))
         .route("/api/v1/events", get(proxy::events))
         .route("/api/v1/log", get(log))
+        .route("/api/v1/cluster", any(proxy::cluster))
         .route("/api/v1/cluster/stop", post(proxy::stop))
         .route("/api/v1/nodes/{node}/stop", post(proxy::stop))
         .route("/api/v1/simulations/state", get(proxy::simulation_state))

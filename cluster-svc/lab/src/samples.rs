@@ -350,7 +350,7 @@ async fn set_dependencies(lab: &LabState, resource: &str, expression: &str) -> R
 
 /// Brings a group online on the node with this index, to spread the samples over the nodes.
 async fn bring_online(lab: &LabState, group: &str, node_index: usize) -> Result<(), rest::Error> {
-    let names = lab.names();
+    let names = lab.member_names();
     let target = Target { node: names.get(node_index % names.len().max(1)).cloned(), ignore_locked: false };
     send(|| lab.rest.online_group(group, &target).wait(ONLINE_SECONDS)).await.map(drop)
 }

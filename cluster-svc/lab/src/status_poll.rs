@@ -30,13 +30,20 @@ pub(super) struct Health {
     pub(super) is_quorate: bool,
 }
 
+/// The node with quorum that has applied most of the log.
+pub(super) struct NewestNode {
+    pub(super) api: String,
+    /// The index of its last entry.
+    pub(super) applied: u64,
+}
+
 /// Polls the nodes, sends them pending updates and observes their arbitrations, until the lab stops.
 pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
     let mut idle_polls = 0;
     loop {
         records.report_new(&lab);
-        if let Some(applied) = poll_health(&lab).await {
-            tokio::spawn(membership::follow(Arc::clone(&lab), applied));
+        if let Some(newest) = poll_health(&lab).await {
+            tokio::spawn(membership::follow(Arc::clone(&lab), newest));
         }
         discovery::update(&lab);
         lab.push_addresses().await;
@@ -56,22 +63,23 @@ pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
     }
 }
 
-/// Polls every running node once and updates its health. Returns how far the log is applied, if a node has quorum.
-pub(super) async fn poll_health(lab: &Arc<LabState>) -> Option<u64> {
+/// Polls every running node once and updates its health. `None` if none has quorum.
+pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     let targets: Vec<(String, String)> = {
         let state = lab.state();
         state.members.iter().filter_map(|(name, member)| Some((name.clone(), member.api()?.to_owned()))).collect()
     };
+    let former_name = lab.cluster_name();
     let polls = targets.into_iter().map(|(name, api)| async move {
         // A local read, which the node answers at once.
         let cluster = lab.get_json(&api, "/api/v1/cluster?consistent=false").await;
         let is_quorate = cluster.as_ref().is_some_and(|cluster| cluster["Quorate"] == true);
-        (name, Health { is_responsive: cluster.is_some(), is_quorate }, cluster)
+        (name, Health { is_responsive: cluster.is_some(), is_quorate }, cluster, api)
     });
     let results = join_all(polls).await;
-    let newest = results.iter().filter_map(|(_, health, cluster)| {
+    let newest = results.iter().filter_map(|(_, health, cluster, api)| {
         let cluster = cluster.as_ref()?;
-        Some((health.is_quorate, cluster["Applied"].as_u64()?, cluster["Name"].as_str()?.to_owned()))
+        Some((health.is_quorate, cluster["Applied"].as_u64()?, api.clone(), cluster["Name"].as_str()?.to_owned()))
     });
     let newest = newest.max();
     let mut has_changed = false;
@@ -81,10 +89,11 @@ pub(super) async fn poll_health(lab: &Arc<LabState>) -> Option<u64> {
             has_changed |= member.health != Health::default();
             member.health = Health::default();
         }
-        if let Some((.., name)) = &newest {
+        // A poll that has overtaken this one knows better.
+        if let Some((.., name)) = newest.as_ref().filter(|_| state.cluster_name == former_name) {
             state.cluster_name.clone_from(name);
         }
-        for (name, health, _) in results {
+        for (name, health, ..) in results {
             if let Some(member) = state.members.get_mut(&name).filter(|member| member.api().is_some()) {
                 has_changed |= member.health != health;
                 member.health = health;
@@ -94,7 +103,7 @@ pub(super) async fn poll_health(lab: &Arc<LabState>) -> Option<u64> {
     if has_changed {
         lab.notify_watchers();
     }
-    newest.and_then(|(is_quorate, applied, _)| is_quorate.then_some(applied))
+    newest.and_then(|(is_quorate, applied, api, _)| is_quorate.then_some(NewestNode { api, applied }))
 }
 
 /// The APIs of the nodes that answer and have quorum.

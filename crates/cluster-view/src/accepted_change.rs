@@ -139,10 +139,9 @@ impl ChangeTarget {
     pub fn settle_status(self, state: &ClusterState) -> SettleStatus {
         let is_settled = match self {
             ChangeTarget::Setting => true,
-            ChangeTarget::Node(id) => state
-                .nodes
-                .get(&id)
-                .is_none_or(|n| n.drain != DrainStatus::InProgress && (!n.leaving || n.state == NodeState::Down)),
+            ChangeTarget::Node(id) => state.nodes.get(&id).is_none_or(|n| {
+                !n.evicting && n.drain != DrainStatus::InProgress && (!n.leaving || n.state == NodeState::Down)
+            }),
             ChangeTarget::Group(id) => is_group_settled(state, id),
             ChangeTarget::Resource(id) => state.resources.get(&id).is_none_or(|r| {
                 is_state_settled(r.state) && state.groups.get(&r.group).is_none_or(|g| g.moving.is_none())

@@ -34,14 +34,22 @@ pub(crate) fn up(Up { dir, setup, rebuild, as_copy }: Up, is_json: bool) -> Resu
         Some(None) => Rebuild::Damaged,
         Some(Some(node)) => Rebuild::Node(node),
     };
-    let dir = dir.map_or_else(|| folder_for_name(setup.name.as_deref().unwrap_or_default()), Ok)?;
+    let dir = dir.map_or_else(|| prepare_folder_for_name(setup.name.as_deref().unwrap_or_default()), Ok)?;
     run(setup, LabOptions { dir: Some(dir), rebuild, as_copy, ..LabOptions::default() }, is_json)
 }
 
-fn folder_for_name(name: &str) -> Result<PathBuf> {
-    let clusters = state_folder().context("there is no home directory; name a folder with --dir")?.join("clusters");
-    private_files::create_dir(&clusters).with_path(&clusters)?;
-    Ok(clusters.join(name.to_lowercase()))
+/// Where `cluster up --name` keeps a lab; `None` without a home directory.
+fn folder_for_name(name: &str) -> Option<PathBuf> {
+    Some(state_folder()?.join("clusters").join(name.to_lowercase()))
+}
+
+/// The same, with its parent created.
+fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
+    let folder = folder_for_name(name).context("there is no home directory; name a folder with --dir")?;
+    if let Some(parent) = folder.parent() {
+        private_files::create_dir(parent).with_path(parent)?;
+    }
+    Ok(folder)
 }
 
 fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> {
@@ -101,13 +109,16 @@ pub(crate) fn check_one_is_meant(common: &Common) -> Result<()> {
         name => name,
     };
     if let Some(name) = name {
-        labs.retain(|lab| lab.nodes.iter().chain([&lab.name]).any(|own| cluster_api::names::same(own, name)));
+        labs.retain(|lab| lab.has_name(name));
     }
     let choices: Vec<String> = labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
     match (choices.len(), name) {
         (1, _) => Ok(()),
         (0, None) => Err(usage_error("no lab runs.")),
-        (0, Some(name)) => Err(usage_error(format!("no lab '{name}' runs; see `cluster lab list`."))),
+        (0, Some(name)) => Err(usage_error(match folder_for_name(name).filter(|folder| folder.exists()) {
+            Some(folder) => format!("no lab '{name}' runs; its files are in {}.", folder.display()),
+            None => format!("no lab '{name}' runs; see `cluster lab list`."),
+        })),
         _ => Err(usage_error(format!("several labs run: {}. Choose one with --cluster.", choices.join(", ")))),
     }
 }
@@ -134,6 +145,9 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
         (true, true) => {
             format!("The lab has ended. What is left in {directory} is not its own, or could not be deleted.\n")
         }
-        (true, false) => format!("The lab has ended. To start it again: cluster up --dir {directory}\n"),
+        (true, false) => {
+            let quoted = shlex::try_quote(directory).unwrap_or_default();
+            format!("The lab has ended. To start it again: cluster up --dir {quoted}\n")
+        }
     })
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::codes::win32::{ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING};
+use cluster_api::codes::win32::{ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING};
 use cluster_api::rpc::Kind;
 use cluster_client::{rest, tls};
 use cluster_view::NodeView;
@@ -68,7 +68,16 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
     let nodes = session.client.nodes().await?;
     let is_on_network =
         nodes.iter().filter_map(|node| node.api_address.as_ref()).any(|url| url.starts_with(tls::SCHEME));
-    session.change(session.client.delete(Kind::Node, name)).await?;
+    let accepted = session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
+    if !accepted.pending && accepted.node.is_some() {
+        let message = format!("'{name}' stays a member: it is the only node that is up. Start another one first");
+        return Err(state_not_reached(ERROR_CANT_EVICT_ACTIVE_NODE, message));
+    }
+    session.print(&accepted, || match accepted.pending {
+        true => format!("{name} is being evicted: first its groups move and its service stops.\n"),
+        false => format!("{name} was evicted.\n"),
+    })?;
+    session.check_settled(&accepted)?;
     if session.json || session.is_legacy || !is_on_network {
         return Ok(());
     }

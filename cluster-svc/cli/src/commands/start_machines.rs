@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use cluster_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP, ERROR_IO_PENDING};
-use cluster_client::discovery::lab_file;
 use cluster_node::net::start_request::{self, StartMode, StartOutcome, StartRequest};
 use cluster_node::store::identity::Identity;
 use futures_util::future::join_all;
@@ -50,7 +49,7 @@ impl LocalNode {
             let missing = || usage_error(format!("{} holds no node; name the folder of one.", dir.display()));
             return Ok(Some(LocalNode { dir: dir.clone(), identity: load_identity(dir)?.ok_or_else(missing)? }));
         }
-        let is_for_other_cluster = common.endpoint.is_some() || lab_file().is_some_and(|file| file.exists());
+        let is_for_other_cluster = common.endpoint.is_some() || !cluster_lab::running_labs().is_empty();
         let Some(dir) = node_dir(folder).ok().filter(|_| !is_for_other_cluster) else { return Ok(None) };
         Ok(load_identity(&dir)?.map(|identity| LocalNode { dir, identity }))
     }

@@ -236,7 +236,7 @@ pub(super) async fn handle_join_request(
     }
 }
 
-/// Whether a member can be replaced only after a time that the joining node should tell its user of, not wait for.
+/// Whether a node is admitted only after a time that it should tell its user of, not wait for.
 fn is_long_wait(refusal: &Refusal) -> bool {
     let seconds = refusal.facts.iter().find(|(name, _)| name == WAIT_SECONDS_FACT);
     seconds

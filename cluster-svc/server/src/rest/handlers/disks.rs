@@ -5,7 +5,7 @@ use axum::extract::State;
 use cluster_api::codes::win32;
 use cluster_api::object::Object;
 use cluster_api::registry::Value;
-use cluster_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef};
+use cluster_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef, names};
 use cluster_engine::state::ClusterState;
 use cluster_view::request::NewDiskResource;
 use cluster_view::{ChangeTarget, DiskView, lookup};
@@ -84,9 +84,11 @@ async fn all_disks(api: &Api) -> ApiResult<Vec<DiskView>> {
 async fn find(api: &Api, wanted: &str) -> ApiResult<DiskView> {
     let disks = all_disks(api).await?;
     let (number, id) = (wanted.parse::<u32>().ok(), wanted.parse::<Guid>().ok());
-    let is_named = |disk: &&DiskView| disk.name == wanted || id.is_some_and(|id| disk.id.parse::<Guid>() == Ok(id));
-    let found =
-        disks.iter().find(|disk| number.is_some() && disk.number == number).or_else(|| disks.iter().find(is_named));
+    let found = disks
+        .iter()
+        .find(|disk| number.is_some() && disk.number == number)
+        .or_else(|| names::find(&disks, wanted, |disk| &disk.name))
+        .or_else(|| disks.iter().find(|disk| id.is_some_and(|id| disk.id.parse::<Guid>() == Ok(id))));
     found.cloned().ok_or_else(|| {
         let text = format!(
             "There is no disk '{wanted}'; see `cluster disk list`. In a lab, `cluster lab add-disk` makes one."

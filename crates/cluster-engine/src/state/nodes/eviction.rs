@@ -9,6 +9,7 @@ use cluster_api::registry::Batch;
 use cluster_api::{Level, Millis, NodeId, Refusal};
 
 use super::network;
+use super::replacement::WAIT_SECONDS_FACT;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, Node, NodeState};
@@ -124,6 +125,6 @@ impl ClusterState {
         let text = format!(
             "Node '{name}' cannot join yet: another one was evicted. Try again in {seconds} s (AddEvictDelay)."
         );
-        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact("Seconds", seconds))
+        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).with_fact(WAIT_SECONDS_FACT, seconds))
     }
 }

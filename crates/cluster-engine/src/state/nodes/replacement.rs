@@ -17,7 +17,7 @@ use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Node, NodeState};
 
-/// The fact of a refusal that says in how many seconds a member can be replaced.
+/// The fact of a refusal that says in how many seconds a node can join, or replace a member.
 pub const WAIT_SECONDS_FACT: &str = "WaitSeconds";
 
 /// What a joining machine says that it is.
