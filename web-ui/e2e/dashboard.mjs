@@ -60,7 +60,7 @@ const hasQuorum = async () => (await byTestId('head').getAttribute('data-quorum'
 
 /** Clicks a row's button, which is visible only on hover. Retries, because updates may move the row. */
 async function press(id) {
-  const row = page.locator('.r', { has: byTestId(id) });
+  const row = page.locator('.board-row', { has: byTestId(id) });
   for (let retries = 4; ; retries -= 1) {
     if ((await row.count()) === 1) await row.hover({ position: { x: 60, y: 12 } });
     try {

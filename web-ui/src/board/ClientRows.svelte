@@ -39,14 +39,14 @@
   ]);
 </script>
 
-<div class="r mid">
+<div class="board-row section-row">
   <div class="name"><span>Client</span></div>
   <div class="row-note">
     {#if labClient.isStale}does not answer; these are its last counts{:else}writes to {client.Group}
       {Math.round(1000 / client.IntervalMs)} times a second{/if}
   </div>
 </div>
-<div class="r client" data-testid="client-row">
+<div class="board-row client" data-testid="client-row">
   <div class="name">
     <a class="name-link" href={href(['client'])}>Entries</a>
     <small>{note}</small>
@@ -79,13 +79,13 @@
 </div>
 
 <style>
-  .r.client {
+  .board-row.client {
     height: 4.5rem;
   }
-  :global(html[data-present]) .r.client {
+  :global(html[data-present]) .board-row.client {
     height: 3.75rem;
   }
-  .r.client > .name {
+  .board-row.client > .name {
     display: grid;
     gap: 0;
     justify-items: start;
@@ -148,7 +148,7 @@
     font-weight: 600;
   }
   @media (max-width: 700px) {
-    .r.client {
+    .board-row.client {
       height: auto;
       padding-top: 0.5rem;
     }
@@ -159,7 +159,7 @@
       grid-column: 1 / -1;
       padding: 0.25rem 0 0 0.375rem;
     }
-    .r.client > .lane {
+    .board-row.client > .lane {
       height: 4rem;
     }
   }

@@ -40,7 +40,7 @@
 <svelte:window bind:scrollY bind:innerHeight />
 
 <div
-  class="r"
+  class="board-row"
   class:tall={hasCurve}
   class:slim={isOpen}
   data-testid="summary-{summary.key}"
@@ -71,7 +71,7 @@
     {#each visible as member (member.name)}
       {@const span = spanAt(member.lane.Spans, timeline.at)}
       {@const style = ROLE_STYLES[timeline.isUnknown ? 'Unknown' : (span?.State ?? 'Unknown')]}
-      <div class="r fine" data-testid="member">
+      <div class="board-row member-row" data-testid="member">
         <div class="name">
           <button
             type="button"

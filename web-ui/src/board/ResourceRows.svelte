@@ -29,7 +29,7 @@
   {@const lane = lanes.value?.find((lane) => lane.Name === name)}
   {@const style = ROLE_STYLES[timeline.isUnknown ? 'Unknown' : (spanAt(lane?.Spans, timeline.at)?.State ?? 'Unknown')]}
   <div
-    class="r slim selected resource-row"
+    class="board-row slim selected resource-row"
     role="group"
     aria-label="Resource {name}"
     data-testid="resource-{name}"
@@ -54,10 +54,10 @@
 {/each}
 
 <style>
-  .r {
+  .board-row {
     border-top-color: transparent;
   }
-  .r > .name {
+  .board-row > .name {
     padding-left: 1.75rem;
     font-size: 0.8125rem;
     font-weight: 400;

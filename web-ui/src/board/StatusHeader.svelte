@@ -36,10 +36,10 @@
         `${cluster.history === null ? '' : `Nothing is known after ${formatTime(cluster.history.To)}. `}The page tries again by itself.`,
       );
     if (cluster.history === null) return unknown('Looking for the cluster', 'A moment.');
-    const [damage, told] = [client === null ? null : describeDamage(client), timeline.headline];
-    if (damage === null || told === undefined) return told;
-    const title = told.Severity === 'Well' ? '' : `${told.Title.replace(/\.?$/, '.')} `;
-    return { ...told, Severity: 'Alarm', Title: damage, Text: [{ Text: title, Strong: true }, ...told.Text] };
+    const [damage, fromHistory] = [client === null ? null : describeDamage(client), timeline.headline];
+    if (damage === null || fromHistory === undefined) return fromHistory;
+    const title = fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
+    return { ...fromHistory, Severity: 'Alarm', Title: damage, Text: [{ Text: title, Strong: true }, ...fromHistory.Text] };
   });
   const hasLostNothing = $derived(
     client !== null &&
@@ -79,7 +79,7 @@
       {/if}
       {#if hasLostNothing}The client of {client?.Group} <b>lost nothing</b>.{/if}
     {/snippet}
-    <div class="ask">
+    <div class="header-controls">
       {#if cluster.rewoundTo !== null && !sim.isActive}
         <span>You are looking back at {formatTime(cluster.rewoundTo)}.</span>
         <button type="button" class="btn" data-testid="back-to-now" onclick={() => (cluster.rewoundTo = null)}>

@@ -103,7 +103,7 @@
               y2={WITNESS_POSITION.y}
             />
             <line
-              class={isHost ? 'hold' : 'wire none'}
+              class={isHost ? 'witness-link' : 'wire none'}
               class:off={isStorageCut(name)}
               x1={positionOf(name).x}
               y1={positionOf(name).y}
@@ -198,12 +198,12 @@
   }
   g:hover .wire,
   g:focus-visible .wire,
-  g:hover .hold,
-  g:focus-visible .hold {
+  g:hover .witness-link,
+  g:focus-visible .witness-link {
     stroke: var(--ink);
     stroke-width: 3.5;
   }
-  .hold.off {
+  .witness-link.off {
     stroke: var(--bad);
     stroke-dasharray: 2 5;
   }

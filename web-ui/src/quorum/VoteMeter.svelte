@@ -54,7 +54,7 @@
         </li>
       {/each}
       <li
-        class="need"
+        class="majority-mark"
         class:left={quorum.Needed >= tokens.length}
         data-t="{quorum.Needed} needed"
         style:left="calc({quorum.Needed} * (3rem + 3px) - 2.5px)"
@@ -64,7 +64,7 @@
   {:else}
     <div class="bar" role="img" aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed">
       <i class:full={present >= quorum.Votes} style:width="{(100 * present) / quorum.Votes}%"></i>
-      <span class="need" data-t="{quorum.Needed} needed" style:left="{(100 * quorum.Needed) / quorum.Votes}%"></span>
+      <span class="majority-mark" data-t="{quorum.Needed} needed" style:left="{(100 * quorum.Needed) / quorum.Votes}%"></span>
     </div>
   {/if}
   <p>

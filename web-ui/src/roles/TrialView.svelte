@@ -125,7 +125,7 @@
   </span>
 {/snippet}
 
-<PageHeader tone="simulated" icon="ask" {title}>
+<PageHeader tone="simulated" icon="question" {title}>
   {#if problem !== null}{problem}
   {:else if death !== null}If {trial?.Faults[0]?.Title}: {ownPart(death)?.Text ?? `${death.Summary}.`}
   {/if}
@@ -234,7 +234,7 @@
             </li>
           {:else}<li><Icon name="check" /><span>There are no warnings.</span></li>{/each}
           {#if typeof ofApplying === 'string' && ofApplying !== ''}<li>
-              <Icon name="ask" /><span>{ofApplying}</span>
+              <Icon name="question" /><span>{ofApplying}</span>
             </li>{/if}
           {#if typeof ofApplying === 'object' && ofApplying !== null}
             {#each ofApplying.Groups.filter((group) => group.From !== null) as group (group.Name)}

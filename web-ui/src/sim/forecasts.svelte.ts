@@ -25,7 +25,7 @@ const FINAL_AFTER_MS = 30_000;
 /** A cluster with more resources is copied only when somebody asks. */
 const MAX_WATCHED_RESOURCES = 300;
 
-export interface KeptForecast {
+export interface SavedForecast {
   forecast: Forecast;
   /** That of its copy. */
   fingerprint: string;
@@ -37,7 +37,7 @@ export interface KeptForecast {
 
 class ForecastStore {
   /** Newest first. */
-  kept = $state.raw<readonly KeptForecast[]>([]);
+  kept = $state.raw<readonly SavedForecast[]>([]);
   #tolerance = $state.raw<{ situation: string; fingerprint?: string; result: Tolerance | null } | null>(null);
   #latestCopy: ClusterCopy | null = null;
   #worker: EngineWorker | null = null;
@@ -68,7 +68,7 @@ class ForecastStore {
 
   /** Keeps a forecast on a copy of the live cluster, to compare it with what happens. */
   keep(forecast: Forecast, copy: ClusterCopy): void {
-    const isReplaced = (old: KeptForecast) =>
+    const isReplaced = (old: SavedForecast) =>
       old.verdict === null && old.forecast.Lines.join() === forecast.Lines.join();
     const added = { forecast, fingerprint: copy.Fingerprint ?? '', changedAt: null, verdict: null, isFinal: false };
     this.#store([added, ...this.kept.filter((old) => !isReplaced(old))]);
@@ -86,7 +86,7 @@ class ForecastStore {
   /** Follows the live cluster for as long as the calling component lives. */
   watch(): void {
     const stored = parseJson(sessionStorage.getItem(STORAGE_KEY) ?? '');
-    if (Array.isArray(stored)) this.kept = stored as KeptForecast[];
+    if (Array.isArray(stored)) this.kept = stored as SavedForecast[];
     $effect(() => {
       const [situation] = [this.#situation, this.#applied];
       if (situation === '' || this.#isSimulating || !simulator.isAvailable) return;
@@ -106,7 +106,7 @@ class ForecastStore {
     const copy = await fetchCopy();
     const at = copy.Conditions?.Time ?? 0;
     this.#latestCopy = copy;
-    const hasChanged = (kept: KeptForecast) =>
+    const hasChanged = (kept: SavedForecast) =>
       kept.changedAt === null && kept.forecast.Time < at && kept.fingerprint !== copy.Fingerprint;
     if (this.kept.some(hasChanged))
       this.#store(this.kept.map((kept) => (hasChanged(kept) ? { ...kept, changedAt: at } : kept)));
@@ -137,7 +137,7 @@ class ForecastStore {
       const mayCome =
         verdict === null ? incident.From < forecast.Time && changedAt === null : verdict.Kind === 'Pending';
       const isFinal = !mayCome && history.To > endedAt + FINAL_AFTER_MS;
-      const update = (kept: KeptForecast) =>
+      const update = (kept: SavedForecast) =>
         kept.forecast === forecast && (isFinal || JSON.stringify(kept.verdict) !== JSON.stringify(verdict));
       if (this.kept.some(update))
         this.#store(this.kept.map((kept) => (update(kept) ? { ...kept, verdict, isFinal } : kept)));
@@ -145,7 +145,7 @@ class ForecastStore {
     this.#isJudging = false;
   }
 
-  #store(kept: readonly KeptForecast[]): void {
+  #store(kept: readonly SavedForecast[]): void {
     this.kept = kept.filter(({ verdict, isFinal }) => verdict !== null || !isFinal).slice(0, MAX_KEPT);
     try {
       sessionStorage.setItem(STORAGE_KEY, JSON.stringify(this.kept));

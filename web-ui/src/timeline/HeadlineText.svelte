@@ -7,7 +7,7 @@
     Warning: { class: 'warn', icon: 'warning' },
     Alarm: { class: 'alarm', icon: 'bolt' },
     QuorumLost: { class: 'grey', icon: 'pause' },
-    Unknown: { class: 'grey', icon: 'ask' },
+    Unknown: { class: 'grey', icon: 'question' },
   };
   const NOT_KNOWN: Headline = { From: 0, Severity: 'Unknown', Title: 'Nothing is known of this time', Text: [] };
 </script>
@@ -34,7 +34,7 @@
   let { view, headline, heading = 'h2', isForecast = false, more, children }: Props = $props();
 
   const shown = $derived(headline ?? view.headline ?? NOT_KNOWN);
-  const sign = $derived(isForecast ? { class: 'sim', icon: 'ask' } : SIGNS[shown.Severity]);
+  const sign = $derived(isForecast ? { class: 'sim', icon: 'question' } : SIGNS[shown.Severity]);
 </script>
 
 <div class="state {sign.class}" data-testid="state" data-severity={shown.Severity}>

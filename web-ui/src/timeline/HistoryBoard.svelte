@@ -40,7 +40,7 @@
   style:--columns={compact ? 1.3 : hasColumns ? Math.max(view.nodes.length, 3) : 3}
   data-testid="board"
 >
-  <div class="r head-row">
+  <div class="board-row head-row">
     <div class="name"><span>{view.hasManyNodes ? `${view.nodes.length} nodes` : 'Nodes'}</span></div>
     <div class="range-choice">
       {#if !compact}
@@ -62,7 +62,7 @@
   </div>
   {@render nodeRows()}
   <QuorumRows {view} />
-  <div class="r mid column-heads">
+  <div class="board-row section-row column-heads">
     <div class="name"><span>Roles</span>{@render afterRolesTitle?.()}</div>
     <div class="cols">
       {#each hasColumns ? view.nodes : [] as lane (lane.Name)}

@@ -31,7 +31,7 @@
   data-status={state}
   data-has-witness={holdsWitness}
   {...rest}
-  class={['r', rest.class]}
+  class={['board-row', rest.class]}
 >
   <div class="name"><ObjectName {view} kind="Node" name={lane.Name} />{@render afterName?.()}</div>
   <div class="facts">

@@ -28,7 +28,7 @@
     : cut !== undefined && isCutAt(cut.To, view.at)
       ? cut.Text
       : 'Nothing is cut'}
-  <div class="r" role="group" aria-label="Cuts" data-testid="cuts-row">
+  <div class="board-row" role="group" aria-label="Cuts" data-testid="cuts-row">
     <div class="name"><span>Cuts</span></div>
     <div class="facts"><span class="sentence" title={text}>{text}</span></div>
     <LaneCell {view} name="Cuts" shapes={cutShapes(history)} shapesIn={cutShapes} />
@@ -37,7 +37,7 @@
 {#if hasVotes && history.Quorum.length > 0}
   {@const state = view.isUnknown ? 'Unknown' : (quorum?.State ?? 'Unknown')}
   {@const style = QUORUM_STYLES[state]}
-  <div class="r" role="group" aria-label="Quorum" data-testid="votes-row" data-status={state}>
+  <div class="board-row" role="group" aria-label="Quorum" data-testid="votes-row" data-status={state}>
     <div class="name"><span>Quorum</span></div>
     <div class="facts">
       <span class="status-label" class:bad={style.isBad}><Icon name={style.icon} size={13} />{style.label}</span>
@@ -52,7 +52,7 @@
   {@const state = view.isUnknown ? 'Unknown' : (witness?.State ?? 'Absent')}
   {@const style = WITNESS_STYLES[state]}
   {@const host = state === 'Held' ? witness?.Node : null}
-  <div class="r" role="group" aria-label="Witness" data-testid="witness-row" data-host={host}>
+  <div class="board-row" role="group" aria-label="Witness" data-testid="witness-row" data-host={host}>
     <div class="name"><span>Witness</span></div>
     <div class="facts">
       <span class="status-label"><Icon name={style.icon} size={13} />{style.label}</span>

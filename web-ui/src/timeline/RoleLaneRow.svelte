@@ -47,7 +47,7 @@
   }
 </script>
 
-<div role="group" aria-label="Role {lane.Name}" data-status={status} {...rest} class={['r', rest.class]}>
+<div role="group" aria-label="Role {lane.Name}" data-status={status} {...rest} class={['board-row', rest.class]}>
   <div class="name" title={lane.Name}><ObjectName {view} kind="Role" name={lane.Name} />{@render afterName?.()}</div>
   <div class="place" class:single={view.hasManyNodes || column < 0}>
     {#if previousColumn >= 0}

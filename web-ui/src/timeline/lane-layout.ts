@@ -51,7 +51,7 @@ export const NODE_STYLES: Record<NodeStatus, StatusStyle> = {
   NoQuorum: { label: 'No quorum', icon: 'pause', shape: 'outline', isBad: true },
   Frozen: { label: 'Frozen', icon: 'snow', shape: 'gap', isBad: true },
   Down: { label: 'Down', icon: 'cross', shape: 'gap', isBad: true },
-  Unknown: { label: 'Unknown', icon: 'ask', shape: 'unknown' },
+  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
   Evicted: { label: 'Evicted', icon: 'minus', shape: null },
 };
 /** `token` is the class of the role's token. */
@@ -64,7 +64,7 @@ export const ROLE_STYLES: Record<RoleStatus, StatusStyle & { token: string }> = 
   Failed: { label: 'Failed', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
   Offline: { label: 'Offline', icon: 'minus', shape: 'outline', token: 'off' },
   Empty: { label: 'Empty', icon: 'minus', shape: 'outline', token: 'off' },
-  Unknown: { label: 'Unknown', icon: 'ask', shape: 'unknown', token: 'unknown' },
+  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown', token: 'unknown' },
   Deleted: { label: 'Deleted', icon: 'minus', shape: null, token: 'off' },
 };
 export const QUORUM_STYLES: Record<QuorumStatus, StatusStyle> = {
@@ -72,12 +72,12 @@ export const QUORUM_STYLES: Record<QuorumStatus, StatusStyle> = {
   Forced: { label: 'Forced', icon: 'warning', shape: 'solid' },
   InGrace: { label: 'Undecided', icon: 'dots', shape: 'outline' },
   Lost: { label: 'Lost', icon: 'cross', shape: 'gap', isBad: true },
-  Unknown: { label: 'Unknown', icon: 'ask', shape: 'unknown' },
+  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
 };
 export const WITNESS_STYLES: Record<WitnessStatus, StatusStyle> = {
   Held: { label: 'Held', icon: 'check', shape: 'solid' },
   Free: { label: 'Free', icon: 'minus', shape: 'outline' },
-  Unknown: { label: 'Unknown', icon: 'ask', shape: 'unknown' },
+  Unknown: { label: 'Unknown', icon: 'question', shape: 'unknown' },
   Absent: { label: 'None', icon: 'minus', shape: null },
 };
 export const INCIDENT_ICONS: Record<IncidentKind, string> = {
@@ -85,7 +85,7 @@ export const INCIDENT_ICONS: Record<IncidentKind, string> = {
   Crashed: 'bolt',
   Frozen: 'snow',
   Stopped: 'stop',
-  Silent: 'ask',
+  Silent: 'question',
   Cut: 'plug',
   Failed: 'retry',
   Paused: 'drain',
@@ -93,7 +93,7 @@ export const INCIDENT_ICONS: Record<IncidentKind, string> = {
   Policy: 'stop',
   Forced: 'warning',
   Repaired: 'play',
-  Unknown: 'ask',
+  Unknown: 'question',
 };
 
 /** `describe` gives a bar's node and labels; `word` is its state in lower case. */

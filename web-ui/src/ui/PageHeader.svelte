@@ -4,7 +4,7 @@
     good: { class: '', icon: 'check' },
     warn: { class: 'warn', icon: 'warning' },
     bad: { class: 'alarm', icon: 'alert' },
-    unknown: { class: 'grey', icon: 'ask' },
+    unknown: { class: 'grey', icon: 'question' },
     simulated: { class: 'sim', icon: 'play' },
     neutral: { class: 'warn', icon: 'info' },
   };
@@ -33,7 +33,7 @@
     <span class="sign"><Icon name={icon ?? TONES[tone].icon} size={20} /></span>
     <h1 data-testid="page-title">{title}</h1>
     {#if children}<p data-testid="page-summary">{@render children()}</p>{/if}
-    {#if below}<div class="ask">{@render below()}</div>{/if}
+    {#if below}<div class="header-controls">{@render below()}</div>{/if}
   </div>
   {#if actions}<div class="page-actions">{@render actions()}</div>{/if}
 </div>

@@ -9,7 +9,7 @@
 </script>
 
 {#if isLastKnown}
-  <span class="state-label faint"><Icon name="ask" />Last known: {word.toLowerCase()}</span>
+  <span class="state-label faint"><Icon name="question" />Last known: {word.toLowerCase()}</span>
 {:else}
   <span class="state-label" class:error-text={isBad({ state, style })}>
     <Icon name={style?.icon ?? TONE_ICONS[stateTone(state)]} />{word}

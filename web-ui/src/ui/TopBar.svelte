@@ -10,7 +10,7 @@
   import { router } from '../stores/router.svelte';
   import Icon from './Icon.svelte';
   import { SECTIONS, type Section } from './pages';
-  import { troubledNodes, troubledRoles } from './pages/status';
+  import { unhealthyNodes, unhealthyRoles } from './pages/status';
   import SearchBox from './SearchBox.svelte';
 
   let { section, onSkip }: { section: Section | undefined; onSkip: () => void } = $props();
@@ -18,8 +18,8 @@
   const THEME_ICONS = { system: 'auto', light: 'sun', dark: 'moon' };
   const isLive = $derived(cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost);
   const problems = $derived<Partial<Record<Section, { count: number; text: string }>>>({
-    Roles: { count: troubledRoles().length, text: 'in trouble' },
-    Nodes: { count: troubledNodes().length, text: 'in trouble' },
+    Roles: { count: unhealthyRoles().length, text: 'in trouble' },
+    Nodes: { count: unhealthyNodes().length, text: 'in trouble' },
     Types: {
       count: sim.isActive || playground.isStandalone !== false ? 0 : libraryFindings.all.length,
       text: 'findings',

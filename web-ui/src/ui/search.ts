@@ -4,7 +4,7 @@ import { completeCommand, createdObject, parseCommand } from '../api/command-par
 import { cluster } from '../stores/cluster.svelte';
 import { href, KINDS, objectHref, parseAddress, type LinkedKind } from './addresses';
 import { itemLabel, linkMenu, nodeMenu, resourceMenu, roleMenu, whyDisabled, type MenuItem } from './object-menus';
-import { troubledNodes, troubledRoles } from './pages/status';
+import { unhealthyNodes, unhealthyRoles } from './pages/status';
 
 export interface SearchResult {
   text: string;
@@ -73,18 +73,18 @@ const objectResult = (kind: LinkedKind, name: string): SearchResult => ({
 
 /** What the empty field offers, under headings. `visited` has the addresses of pages, the latest first. */
 export function suggestions(visited: readonly string[]): [heading: string, results: SearchResult[]][] {
-  const trouble = (kind: LinkedKind, name: string, state: string) => ({
+  const problemResult = (kind: LinkedKind, name: string, state: string) => ({
     ...objectResult(kind, name),
     icon: 'cross',
     note: `${KINDS[kind].noun}, ${state}`,
   });
   const problems = [
     ...(cluster.quorumLost ? [{ text: 'Quorum', icon: 'cross', note: 'lost', href: '#/quorum' }] : []),
-    ...troubledNodes().map(({ name, word }) => trouble('Node', name, word)),
-    ...troubledRoles().map(({ name, word }) => trouble('Group', name, word)),
+    ...unhealthyNodes().map(({ name, word }) => problemResult('Node', name, word)),
+    ...unhealthyRoles().map(({ name, word }) => problemResult('Group', name, word)),
     ...cluster.resources
       .filter(({ State }) => State === 'Failed')
-      .map(({ Name }) => trouble('Resource', Name, 'failed')),
+      .map(({ Name }) => problemResult('Resource', Name, 'failed')),
     ...(cluster.history?.Incidents ?? [])
       .filter(({ From }) => From <= cluster.shownAt)
       .slice(-1)

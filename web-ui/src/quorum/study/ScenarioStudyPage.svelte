@@ -60,7 +60,7 @@
     a link or a time of your choice varies.
   </PageHeader>
 {:else}
-  <PageHeader tone="simulated" icon="ask" title="A study of “{sim.title}”" {actions}>
+  <PageHeader tone="simulated" icon="question" title="A study of “{sim.title}”" {actions}>
     {run.statusText}
     {#if run.results?.Failure}In some runs a line failed, and they count as far as they went: {run.results.Failure}{/if}
   </PageHeader>

@@ -96,7 +96,7 @@
   {@const hasAdvice = isConcluded && conclusion !== null && conclusion.Answers.length > 0}
   <PageHeader
     tone={hasAdvice || run.isRunning ? 'simulated' : 'unknown'}
-    icon="ask"
+    icon="question"
     title={hasAdvice
       ? conclusion.Title
       : run.isRunning

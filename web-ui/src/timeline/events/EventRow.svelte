@@ -49,7 +49,7 @@
       <Icon name={LEVEL_ICONS[entry.Level]} size={12} /><span class="sr-only">{entry.Level}</span>
     </span>
     <span class="mono component" title={COMPONENTS[entry.Component]}>{entry.Component}</span>
-    <span class="text" class:grave={entry.Level === 'Error' || entry.Level === 'Critical'}>
+    <span class="text" class:severe={entry.Level === 'Error' || entry.Level === 'Critical'}>
       {#if entry.EventId !== null}<span class="id" title="Event id of the FailoverClustering source">
           {entry.EventId}
         </span>{/if}
@@ -141,7 +141,7 @@
     font-size: 0.8125rem;
     overflow-wrap: anywhere;
   }
-  .grave {
+  .severe {
     color: var(--bad);
   }
   .id {

@@ -32,7 +32,7 @@
   ];
 </script>
 
-<PageHeader title="Help" icon="ask">
+<PageHeader title="Help" icon="question">
   Every name is a link, every row of a list has a menu (also by right click), and every button shows its command at the
   bottom.
   <a href="#/learn">The lessons</a> explain quorum.

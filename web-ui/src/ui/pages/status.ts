@@ -54,10 +54,10 @@ export function lastStartMs(group: Group): number | undefined {
 }
 
 /** The nodes and the roles that are in trouble, each with the word for it. */
-export const troubledNodes = () => inTrouble(cluster.nodes, nodeStatus);
-export const troubledRoles = () => inTrouble(cluster.groups, roleStatus);
+export const unhealthyNodes = () => filterUnhealthy(cluster.nodes, nodeStatus);
+export const unhealthyRoles = () => filterUnhealthy(cluster.groups, roleStatus);
 
-function inTrouble<T extends { Name: string }>(objects: readonly T[], statusOf: (object: T) => Status) {
+function filterUnhealthy<T extends { Name: string }>(objects: readonly T[], statusOf: (object: T) => Status) {
   return objects.flatMap((object) => {
     const status = statusOf(object);
     return isBad(status) ? [{ name: object.Name, word: statusWord(status) }] : [];
