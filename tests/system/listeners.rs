@@ -1,4 +1,4 @@
-//! Every port of a lab and its node under clients that never authenticate, and under a reader who takes what he can.
+//! Every port of a lab and its node under clients that never authenticate, and under a read-only client that takes what it can.
 
 use std::fs;
 use std::io::{ErrorKind, Read, Write};
@@ -133,7 +133,7 @@ fn upgrade(address: SocketAddr, token: &str) -> Result<TcpStream, String> {
 }
 
 #[test]
-fn reader_cannot_take_the_connections_of_resource_libraries_nor_keep_his_own() {
+fn reader_cannot_take_the_connections_of_resource_libraries_nor_keep_its_own() {
     raise_open_file_limit();
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, 1);
@@ -148,7 +148,7 @@ fn reader_cannot_take_the_connections_of_resource_libraries_nor_keep_his_own() {
     assert!(!held.is_empty() && refusal.starts_with("HTTP/1.1 503"), "{} connections, then {refusal}", held.len());
     let bearer = format!("Bearer {token}");
     let through_lab = lab.send("GET", "/api/v1/groups", None, &[("authorization", &bearer)]);
-    assert_eq!(through_lab.status, 503, "the lab does not lend him the owner's connections: {}", through_lab.text);
+    assert_eq!(through_lab.status, 503, "the lab does not lend it the owner's connections: {}", through_lab.text);
 
     Session::open(node.url(), None).expect("the owner's OpenCluster succeeds");
     groups::create(&node, "Web");

@@ -138,7 +138,10 @@ await steps.step('the answer says where each role goes, what it assumed and what
       (marks, outer) => marks.closest(outer).getBoundingClientRect().bottom,
       selector,
     );
-  await eventually('the lane stays in its row', async () => (await bottomOf('.time')) <= (await bottomOf('.board-row')));
+  await eventually(
+    'the lane stays in its row',
+    async () => (await bottomOf('.time')) <= (await bottomOf('.board-row')),
+  );
   await page.setViewportSize({ width: 1440, height: 900 });
   await leave();
 });

@@ -9,6 +9,8 @@
 //!
 //! No cluster logic, sockets, clocks or randomness here.
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod endpoint_mapper;
 pub mod ndr;

@@ -22,6 +22,8 @@
 //!
 //! A resource DLL needs only the modules that are not behind the feature `messages`.
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod built_in_values;
 pub mod checkpoint;

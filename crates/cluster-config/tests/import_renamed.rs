@@ -65,7 +65,7 @@ proptest! {
 }
 
 #[test]
-fn the_story_is_still_told() {
+fn anonymized_log_keeps_its_events() {
     let imported = import(&[&files_with("vvvvvv")[0]], true);
     assert_eq!(imported.history[0].text, "INFO  [RCM] The group 'Group1' moved from 'NODE1' to 'NODE2'.");
     let warnings: Vec<&str> = imported.warnings.iter().map(|warning| warning.text.as_str()).collect();

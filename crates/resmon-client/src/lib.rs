@@ -3,6 +3,8 @@
 //! The monitor knows nothing of the engine, nor the engine of the monitor. Whoever connects the two, a node or a test
 //! cluster in virtual time, uses these functions. They do no I/O.
 #![forbid(unsafe_code)]
+// A pure crate: see clippy.toml.
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod cluster_queries;
 pub mod log_text;

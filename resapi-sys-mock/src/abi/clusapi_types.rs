@@ -1,6 +1,6 @@
 //! Handles, structures and callbacks of `clusapi.h`: what programs outside of a monitor use (reference 08).
 //!
-//! `tests/cluster_layout.rs` compares each structure with the published bindings.
+//! `tests/cluster_api_layout.rs` compares each structure with the published bindings.
 
 use core::ffi::c_void;
 

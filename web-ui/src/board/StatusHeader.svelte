@@ -39,7 +39,12 @@
     const [damage, fromHistory] = [client === null ? null : describeDamage(client), timeline.headline];
     if (damage === null || fromHistory === undefined) return fromHistory;
     const title = fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
-    return { ...fromHistory, Severity: 'Alarm', Title: damage, Text: [{ Text: title, Strong: true }, ...fromHistory.Text] };
+    return {
+      ...fromHistory,
+      Severity: 'Alarm',
+      Title: damage,
+      Text: [{ Text: title, Strong: true }, ...fromHistory.Text],
+    };
   });
   const hasLostNothing = $derived(
     client !== null &&

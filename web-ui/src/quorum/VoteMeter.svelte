@@ -64,7 +64,8 @@
   {:else}
     <div class="bar" role="img" aria-label="{present} of {quorum.Votes} votes, {quorum.Needed} needed">
       <i class:full={present >= quorum.Votes} style:width="{(100 * present) / quorum.Votes}%"></i>
-      <span class="majority-mark" data-t="{quorum.Needed} needed" style:left="{(100 * quorum.Needed) / quorum.Votes}%"></span>
+      <span class="majority-mark" data-t="{quorum.Needed} needed" style:left="{(100 * quorum.Needed) / quorum.Votes}%"
+      ></span>
     </div>
   {/if}
   <p>

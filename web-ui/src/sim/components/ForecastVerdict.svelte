@@ -10,7 +10,12 @@
 
   /** More roles than this are folded. */
   const MAX_SHOWN = 5;
-  const ICONS: Record<Verdict['Kind'], string> = { Pending: 'dots', Held: 'check', Wrong: 'cross', Superseded: 'question' };
+  const ICONS: Record<Verdict['Kind'], string> = {
+    Pending: 'dots',
+    Held: 'check',
+    Wrong: 'cross',
+    Superseded: 'question',
+  };
 
   const judged = $derived(sim.isActive ? null : forecasts.forIncident(timeline.incident?.Number));
   const forecast = $derived(sim.isActive ? sim.forecast : (judged?.forecast ?? null));
