@@ -48,6 +48,6 @@ from_conda_forge() {
 from_conda_forge pwsh 'powershell>=7.6' ||
     echo "The tests of the PowerShell module need pwsh 7.6: install micromamba, or see https://aka.ms/install-powershell" >&2
 from_conda_forge actionlint actionlint || echo "The check of the GitHub workflows needs actionlint." >&2
-{ from_conda_forge mdbook mdbook=0.5 && from_conda_forge lychee lychee; } || echo "The site needs mdbook 0.5 and lychee." >&2
+{ from_conda_forge mdbook mdbook=0.5 && from_conda_forge lychee lychee=0.23; } || echo "The site needs mdbook 0.5 and lychee." >&2
 
 exec cargo xtask ci "$@"

@@ -98,10 +98,11 @@ fn pictures_and_film_of_the_book_are_made() {
         return;
     }
     let test_dir = TestDir::new();
-    let folder = std::env::var("WOLFDEN_PICTURES").unwrap_or_else(|_| test_dir.path().display().to_string());
-    let lab = Lab::demo(&test_dir);
-    // A busy machine must not lose a node by itself.
-    wolfden_tests::groups::set_properties(&lab, "/cluster", serde_json::json!({ "SameSubnetThreshold": 12 }));
+    let (lab, folder) = match std::env::var("WOLFDEN_PICTURES") {
+        // Pictures that are kept show the times of the demo as it is.
+        Ok(folder) => (Lab::demo(&test_dir), folder),
+        Err(_) => (patient(Lab::demo(&test_dir)), test_dir.path().display().to_string()),
+    };
     let variables = [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_PICTURES", folder.as_str())];
     assert_all_passed("pictures of the book", &run(&test_dir, "pictures.mjs", &variables));
     lab.shutdown();

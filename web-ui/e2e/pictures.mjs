@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { browserPath, check, eventually, openPage, savePicture, StepRunner } from './browser.mjs';
 import { film } from './film.mjs';
 
-const TIMEOUT_MS = Number(process.env.WOLFDEN_SETTLE_MS ?? 120_000);
 const FOLDER = process.env.WOLFDEN_PICTURES;
 const COMMITTED = join(import.meta.dirname, '../../docs/images');
 const FONT = join(
@@ -16,7 +15,6 @@ const FONT = join(
 );
 
 const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());
-page.setDefaultTimeout(TIMEOUT_MS);
 await page.setViewportSize({ width: 1280, height: 860 });
 // The same typeface on every machine.
 await page.evaluate(
@@ -28,7 +26,7 @@ await page.evaluate(
   readFileSync(FONT, 'base64'),
 );
 
-const steps = new StepRunner();
+const steps = new StepRunner(page);
 const byTestId = (id) => page.locator(`[data-testid="${id}"]`).first();
 const sees = (id, text) => page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
 const go = (address) => page.evaluate((address) => (location.hash = address), address);
@@ -85,7 +83,7 @@ await steps.step('the editor of a role', async () => {
 });
 
 await steps.step('the votes, when the witness has become one', async () => {
-  await eventually('the witness votes', async () => (await get('/quorum')).Witness?.DynamicWeight === 1, TIMEOUT_MS);
+  await eventually('the witness votes', async () => (await get('/quorum')).Witness?.DynamicWeight === 1);
   await go('#/quorum');
   await byTestId('candidate').waitFor();
   await save('votes');

@@ -5,15 +5,14 @@ import {
   accessibilityErrors,
   browserPath,
   check,
-  eventually,
-  horizontalOverflow,
+  expectToFit,
   launch,
   savePicture,
   StepRunner,
+  TIMEOUT_MS,
 } from './browser.mjs';
 import { servePage } from './static-server.mjs';
 
-const TIMEOUT_MS = 120_000;
 const ROOT = join(import.meta.dirname, '../..');
 
 const executablePath = browserPath();
@@ -36,7 +35,7 @@ page.on('response', (response) => {
   if (response.status() >= 400 && !response.url().includes('/api/')) problems.push(`${response.url()} is missing`);
 });
 
-const steps = new StepRunner();
+const steps = new StepRunner(page);
 const sees = (id, text) => page.locator(`[data-testid="${id}"]`).filter({ hasText: text }).first().waitFor();
 const link = (name) => page.getByRole('link', { name, exact: true }).first();
 const heading = (name) => page.getByRole('heading', { name }).first();
@@ -55,7 +54,7 @@ async function checkLooks(name) {
   ]) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 1700 });
-    await eventually(`it fits ${width} px`, async () => (await horizontalOverflow(page)) <= 0, TIMEOUT_MS);
+    await expectToFit(page);
     await page.evaluate(() => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn))));
     await savePicture(page, `${name}-${width}`);
     const errors = width === 3840 ? [] : await accessibilityErrors(page);

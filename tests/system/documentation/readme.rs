@@ -1,7 +1,8 @@
 //! Checks the README and the guides: the example in them matches its source file, and their commands succeed.
 //!
-//! Every block of shell commands is run against a demo, in the order of the text, and every command must succeed. A command that ends in `# refused: CODE` must be refused with that code. Left out are lines for
-//! another terminal, and blocks that build or test Wolfden itself.
+//! Every block of shell commands is run against a lab, in the order of the text, and every command must succeed. A command
+//! that ends in `# refused: CODE` must be refused with that code. Left out are lines for another terminal, and blocks that
+//! build or test Wolfden itself.
 
 use std::fs;
 use std::process::Command;
@@ -9,14 +10,19 @@ use std::time::Duration;
 
 use serde_json::json;
 use wolfden_tests::lab::Lab;
+use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, groups, skip_missing_tool};
+use wolfden_tests::{artifacts, eventually, skip_missing_tool};
 
 /// How long the cluster may take to settle after a block.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// What stands before the code of an expected refusal.
 const REFUSED: &str = "# refused: ";
+/// After how many missed heartbeats a lab removes a node.
+const LAB_THRESHOLD: u32 = 4;
+/// So many that a busy machine loses no node by itself.
+const TOLERANT_THRESHOLD: u32 = 20;
 
 pub(super) fn read_repo_file(path: &str) -> String {
     fs::read_to_string(artifacts::root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
@@ -44,12 +50,20 @@ fn guide_example_matches_source() {
 
 /// A comment `// ...` stands for what is left out.
 #[test]
-fn readme_example_is_an_excerpt_of_its_source() {
-    let source = read_repo_file("examples/hello-resource/src/lib.rs");
-    let [block] = &code_blocks(&read_repo_file("README.md"), "rust")[..] else { panic!("one block is expected") };
-    let mut source_lines = source.lines();
-    for line in block.lines().filter(|line| !line.trim_start().starts_with("// ...")) {
-        assert!(source_lines.any(|source_line| source_line == line), "not in the source, or not here: {line}");
+fn examples_are_excerpts_of_tested_sources() {
+    for (page, language, path) in [
+        ("README.md", "rust", "examples/hello-resource/src/lib.rs"),
+        ("docs/resource-types.md", "rust", "examples/hello-resource/src/tests.rs"),
+        ("docs/resource-types.md", "c", "examples/c/counter.c"),
+    ] {
+        let source = read_repo_file(path);
+        let [block] = &code_blocks(&read_repo_file(page), language)[..] else {
+            panic!("{page}: one block is expected")
+        };
+        let mut source_lines = source.lines().map(str::trim);
+        for line in block.lines().map(str::trim).filter(|line| !line.starts_with("// ...")) {
+            assert!(source_lines.any(|source_line| source_line == line), "not in {path}, or not in this order: {line}");
+        }
     }
 }
 
@@ -83,8 +97,23 @@ fn wait_until_settled(lab: &Lab) {
     });
 }
 
+/// Only a block that sleeps through a failover needs the lab's short detection time.
+fn set_detection_time(lab: &Lab, block: &str) {
+    let threshold =
+        if block.lines().any(|line| line.starts_with("sleep ")) { LAB_THRESHOLD } else { TOLERANT_THRESHOLD };
+    let change = json!({ "Properties": { "SameSubnetThreshold": threshold, "CrossSubnetThreshold": threshold } });
+    // Until then a busy machine may be without quorum.
+    eventually(|| lab.diagnostics(), || lab.request("PATCH", "/cluster", change.clone()).is_accepted());
+    // Leases that were granted for a longer time have to run out.
+    lab.wait_until_timeout(SETTLE_TIMEOUT, "/cluster", |cluster| {
+        cluster["FenceMs"].as_u64() < cluster["DetectionMs"].as_u64().map(|detection_ms| 2 * detection_ms)
+    });
+}
+
 /// Runs a block in the lab. What it writes below /tmp goes into the test's folder, and port 7820 is the lab's.
 fn run_block(test_dir: &TestDir, lab: &Lab, file: &str, block: &str) {
+    set_detection_time(lab, block);
+    wait_until_settled(lab);
     let path = std::env::var("PATH").expect("a PATH");
     let path = format!("{}:{path}", artifacts::cluster().parent().expect("the path has a parent").display());
     let (_, port) = lab.url().trim_end_matches('/').rsplit_once(':').expect("the address has a port");
@@ -113,12 +142,6 @@ fn run_blocks(file: &str, min_blocks: usize) {
     lab.shutdown();
 }
 
-/// For pages that wait for no failover: a busy machine must not lose a node by itself.
-fn tolerate_pauses(lab: &Lab) {
-    wait_until_settled(lab);
-    groups::set_properties(lab, "/cluster", json!({ "SameSubnetThreshold": 40, "CrossSubnetThreshold": 40 }));
-}
-
 #[test]
 fn readme_commands_succeed() {
     run_blocks("README.md", 1);
@@ -141,10 +164,25 @@ fn commands_of_the_guides_to_api_trace_and_built_in_types_succeed() {
     }
     let test_dir = TestDir::new();
     let lab = Lab::demo(&test_dir);
-    tolerate_pauses(&lab);
     for (file, min_blocks) in [("docs/api.md", 2), ("docs/built-in-types.md", 3), ("docs/trace.md", 2)] {
         run_page(&test_dir, &lab, file, min_blocks);
     }
+    lab.shutdown();
+}
+
+#[test]
+fn commands_of_the_postgresql_example_succeed() {
+    const PAGE: &str = "examples/postgresql/README.md";
+    if !fs::exists("/usr/lib/postgresql").unwrap_or(false) || !rustix::process::geteuid().is_root() {
+        return skip_missing_tool("PostgreSQL (Debian: postgresql), and root to start it under its account");
+    }
+    // The page names the library by its place in a clone.
+    let _ = artifacts::library("libpostgresql_resource.so", "libpostgresql_resource.d", "postgresql-resource");
+    let [block] = &code_blocks(&read_repo_file(PAGE), "sh")[..] else { panic!("one block is expected") };
+    let test_dir = TestDir::new();
+    make_world_readable(test_dir.path());
+    let lab = Lab::up(&test_dir, 3);
+    run_block(&test_dir, &lab, PAGE, block);
     lab.shutdown();
 }
 
@@ -162,7 +200,6 @@ fn commands_of_the_guide_to_networks_succeed() {
         command.args(start.split_whitespace().skip(1).take_while(|word| *word != "#"));
         command.args(["--port", "0", "--dir"]).arg(test_dir.lab_dir());
         let lab = Lab::start(&test_dir, command);
-        tolerate_pauses(&lab);
         run_block(&test_dir, &lab, PAGE, rest);
         lab.shutdown();
     }
