@@ -25,6 +25,25 @@ fn dashboard_shows_and_controls_demo() {
 }
 
 #[test]
+fn dashboard_explains_and_repairs_a_degraded_cluster() {
+    if !has_browser() {
+        return;
+    }
+    let test_dir = TestDir::new();
+    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let program = artifacts::cluster().display().to_string();
+    let state_dir = test_dir.state_dir().display().to_string();
+    let variables = [
+        ("WOLFDEN_URL", lab.dashboard_url()),
+        ("WOLFDEN_PROGRAM", program.as_str()),
+        ("XDG_STATE_HOME", state_dir.as_str()),
+    ];
+    let text = run(&test_dir, "degraded-cluster.mjs", &variables);
+    assert_all_passed("a degraded cluster in a browser", &text);
+    lab.shutdown();
+}
+
+#[test]
 fn dashboard_has_an_address_for_every_page() {
     if !has_browser() {
         return;

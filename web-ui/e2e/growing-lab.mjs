@@ -6,8 +6,7 @@
 import { accessibilityErrors, browserPath, check, openPage, savePicture, StepRunner } from './browser.mjs';
 
 const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());
-page.setDefaultTimeout(90_000);
-const steps = new StepRunner();
+const steps = new StepRunner(page);
 const byTestId = (id) => page.getByTestId(id);
 const sees = (id, hasText) => byTestId(id).filter({ hasText }).first().waitFor();
 async function chooseAndConfirm(menu, item) {

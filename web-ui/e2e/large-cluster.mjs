@@ -18,6 +18,7 @@ const node = (i) => `n${1 + (i % NODES)}`;
 const isCut = (i) => i % NODES >= 40 && i % NODES < 48;
 let applied = 1;
 let isDown = false;
+let clusterName = 'Hall C';
 const links = Array.from({ length: NODES }, (_, to) => Array.from({ length: to }, (_, from) => ({ from, to }))).flat();
 const owners = Array.from({ length: GROUPS }, (_, i) => node(i));
 
@@ -25,7 +26,7 @@ function snapshot() {
   const nodes = Array.from({ length: NODES }, (_, i) => i);
   return {
     Cluster: {
-      Name: 'Hall C',
+      Name: clusterName,
       AnsweredBy: 'n1',
       Quorate: true,
       Applied: applied,
@@ -125,7 +126,9 @@ function history() {
     To,
     Nodes: nodeLanes.map((lane) => ({ ...lane, Spans: close(lane.Spans) })),
     Roles: roleLanes.map((lane) => ({ ...lane, Spans: close(lane.Spans) })),
-    Quorum: close(firstSpan({ State: 'Kept', Votes: NODES, Needed: 33, Present })),
+    Quorum: close(
+      firstSpan({ State: 'Kept', Votes: NODES, Needed: 33, Voters: nodeLanes.map(({ Name }) => Name), Present }),
+    ),
     Witness: [],
     Cuts: [],
     Incidents: incidents,
@@ -231,8 +234,9 @@ const framesPerSecond = await page.evaluate(
 clearInterval(events);
 await failedOver;
 broadcastHistory();
-broadcast('snapshot', { ...snapshot(), Cluster: { ...snapshot().Cluster, Name: 'Hall C, at the end' } });
-await page.getByText('Hall C, at the end').first().waitFor({ timeout: CATCH_UP_LIMIT_MS });
+clusterName = 'Hall C, at the end';
+broadcast('snapshot', snapshot());
+await page.getByText(clusterName).first().waitFor({ timeout: CATCH_UP_LIMIT_MS });
 const session = await page.context().newCDPSession(page);
 await session.send('HeapProfiler.collectGarbage');
 const heap = (await session.send('Runtime.getHeapUsage')).usedSize / 1e6;

@@ -4,6 +4,8 @@
  */
 import { execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { connect as connectTo } from 'node:net';
 import { isDeepStrictEqual, promisify } from 'node:util';
 import { deflateRawSync } from 'node:zlib';
 import {
@@ -11,6 +13,7 @@ import {
   browserPath,
   check,
   eventually,
+  expectText,
   expectToFit,
   openPage,
   savePicture,
@@ -44,6 +47,20 @@ const waitOnline = (name, node) =>
     ),
   );
 
+/** A file server listens on 4450 if it may not on 445. */
+async function isFileServerAt(host) {
+  const accepts = (port) => {
+    const socket = connectTo(port, host);
+    return once(socket, 'connect')
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(() => socket.destroy());
+  };
+  return (await accepts(445)) || accepts(4450);
+}
+
 /** The commands beside the draft, once they are those of its present state. */
 async function commands() {
   await page.locator('[data-testid="plan"][aria-busy="false"]').waitFor();
@@ -73,7 +90,7 @@ async function apply() {
   await commands();
   await byTestId('apply-role').click();
   await byTestId('page-summary').getByText('What you change here is a draft').waitFor();
-  await page.getByText('Nothing is to be done').waitFor();
+  await page.getByText('All of this is stored').waitFor();
 }
 async function checkPage(name) {
   await savePicture(page, name);
@@ -254,6 +271,30 @@ await steps.step('an existing role is changed, and keeps what was changed elsewh
   );
   await waitOnline('Files', 'n2');
 });
+
+await steps.step(
+  'a new address is said to need a restart, and the button beside that puts it into effect',
+  async () => {
+    await byTestId('graph-Files IP').click();
+    await field('Address').fill(`${SUBNET}.7`);
+    await apply();
+    await expectText(byTestId('toast'), /^Not in effect yet .*when it comes online the next time.*Restart Files IP/);
+    check(!(await isFileServerAt(`${SUBNET}.7`)), 'the new address is in effect');
+    await checkPage('role-needs-restart');
+    await byTestId('follow-up').click();
+    await byTestId('toast').waitFor({ state: 'detached' });
+    await eventually('the file server is at its new address', () => isFileServerAt(`${SUBNET}.7`));
+    await waitOnline('Files', 'n2');
+
+    await go('#/resources/Files%20IP/properties');
+    await byTestId('change-Address').click();
+    await byTestId('edit-Address').fill(`${SUBNET}.8`);
+    await byTestId('save-Address').click();
+    await expectText(byTestId('toast'), /^Not in effect yet .*Restart Files IP/);
+    await byTestId('toast').getByRole('button', { name: 'Close' }).click();
+    await go('#/roles/Files');
+  },
+);
 
 await steps.step('a removed resource can be kept, and a renamed role gets its new address', async () => {
   await byTestId('graph-Files Name').click();

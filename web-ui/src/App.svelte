@@ -42,6 +42,7 @@
     }, PRELOAD_DELAY_MS);
   });
   forecasts.watch();
+  playground.watchAddress();
   // Disconnect from the cluster while a simulation is shown.
   $effect(() => {
     if (isLive && playground.isStandalone === false) return untrack(() => cluster.start());

@@ -56,10 +56,11 @@ describe('voteTokens', () => {
 });
 
 describe('votesAt', () => {
+  const votes = { Votes: 3, Needed: 2, Voters: ['n1', 'n2', 'witness'] };
   const history = historyWith({
     Quorum: [
-      { From: 0, To: 1000, State: 'Kept', Votes: 3, Needed: 2, Present: ['n1', 'n2', 'witness'] },
-      { From: 1000, To: END, State: 'Kept', Votes: 3, Needed: 2, Present: ['n2', 'witness'] },
+      { From: 0, To: 1000, State: 'Kept', ...votes, Present: ['n1', 'n2', 'witness'] },
+      { From: 1000, To: END, State: 'Kept', ...votes, Present: ['n2', 'witness'] },
     ],
     Witness: [
       { From: 0, To: 1000, State: 'Held', Node: 'n1' },
@@ -71,6 +72,28 @@ describe('votesAt', () => {
     const quorum = votesAt(reportOfN1, history, Infinity);
     expect(quorum).toMatchObject({ Present: 2, Witness: { Healthy: true, HostNode: 'n2' } });
     expect(quorum.Voters.map((voter) => voter.Up)).toEqual([false, true]);
+  });
+  test('shows the newest votes to a node that has slept through their change', () => {
+    const lost = historyWith({
+      Quorum: [{ From: 0, To: END, State: 'Lost', ...votes, Voters: ['n2', 'n3', 'witness'], Present: [] }],
+      Witness: [{ From: 0, To: END, State: 'Free', Node: null }],
+    });
+    const reportOfN1 = quorumWith({
+      Quorate: false,
+      Voters: [voter('n1', 1), voter('n2', 1, false), voter('n3', 1)],
+      Witness: { ...WITNESS, DynamicWeight: 0, Healthy: false, Why: 'not usable' },
+    });
+    const quorum = votesAt(reportOfN1, lost, Infinity);
+    expect(quorum.Voters.map(({ Vote, Up }) => [Vote, Up])).toEqual([
+      [0, false],
+      [1, false],
+      [1, false],
+    ]);
+    expect(quorum.Witness).toMatchObject({ DynamicWeight: 1, Healthy: false, HostNode: null, Why: null });
+  });
+  test('drops the explanation of a node that still counts a dead voter', () => {
+    const report = quorumWith({ Quorate: true, Explanation: ['Quorum is kept.'] });
+    expect([999, 1000].map((time) => votesAt(report, history, time).Explanation)).toEqual([['Quorum is kept.'], []]);
   });
   test('shows an earlier time', () => expect(votesAt(quorumWith({ Present: 2 }), history, 999).Present).toBe(3));
 });

@@ -1,7 +1,13 @@
 /** How a history is drawn: the time axis, its marks, the shapes of lanes, and the client's requests. */
 import { describe, expect, test } from 'vitest';
-import { describeDamage, isVerifiedAfterOutage, placeRequests, type LabClient } from '../src/board/client-results';
-import { outageAt, spanAt } from '../src/timeline/history';
+import {
+  describeDamage,
+  describeReadBack,
+  isVerifiedAfterOutage,
+  placeRequests,
+  type LabClient,
+} from '../src/board/client-results';
+import { concurrentSteps, outageAt, spanAt, type Incident } from '../src/timeline/history';
 import { nodeShapes, quorumShapes, roleShapes } from '../src/timeline/lane-layout';
 import { placeMarks } from '../src/timeline/mark-layout';
 import { buildAxis, busyPeriods } from '../src/timeline/time-axis';
@@ -109,7 +115,7 @@ describe('lanes', () => {
     expect(roleShapes(lane).bars.map((bar) => bar.labels[0])).toEqual(['n1']);
   });
   test('a loss of quorum is one gap, however the votes change meanwhile', () => {
-    const lost = { State: 'Lost' as const, Votes: 3, Needed: 2 };
+    const lost = { State: 'Lost' as const, Votes: 3, Needed: 2, Voters: ['n1', 'n2', 'n3'] };
     const Quorum = [
       { ...lost, From: 0, To: 500, Present: ['n3'] },
       { ...lost, From: 500, To: END, Present: [] },
@@ -145,4 +151,22 @@ describe('the client', () => {
     expect(positions.get(null)).toEqual([expect.closeTo(50.1)]);
     expect(positions.get('n1')?.length).toBeLessThanOrEqual(26);
   });
+});
+
+test.each([
+  [6, null, '6 not read back yet'],
+  [0, null, 'all read back'],
+  [6, '2026-01-01T00:00:01Z', 'read back continually'],
+  [1200, '2026-01-01T00:00:01Z', '1,200 not read back yet'],
+])('%i unverified entries after an outage that ends at %s are "%s"', (Unverified, To, text) =>
+  expect(describeReadBack({ Unverified, IntervalMs: 50, Outages: [{ To }] } as LabClient)).toBe(text),
+);
+
+test('an incident is shown with what earlier ones did until the next begins', () => {
+  const incident = (Number: number, times: number[]) =>
+    ({ Number, From: times[0], Steps: times.map((At) => ({ At })) }) as Incident;
+  const [first, second, third] = [incident(1, [10, 25, 45]), incident(2, [20, 40]), incident(3, [30])];
+  const shown = (each: Incident) =>
+    concurrentSteps([first, second, third], each).map((step) => `${step.At} of ${step.Incident}`);
+  expect([first, second, third].map(shown)).toEqual([[], ['25 of 1'], ['40 of 2', '45 of 1']]);
 });

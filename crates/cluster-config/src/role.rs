@@ -101,6 +101,7 @@ impl RolePlan {
             command: step.command.shell_line(),
             scenario_line: step.command.scenario_line(),
             resource: step.resource,
+            note: None,
         };
         let RolePlan { steps, problems, warnings, document } = self;
         RolePlanView { steps: steps.into_iter().map(view).collect(), done, problems, warnings, document }

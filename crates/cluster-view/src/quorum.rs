@@ -297,7 +297,9 @@ fn explanation(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, hea
     // What the votes say of the next failure presumes that the survivors reach the witness.
     let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
     let explain = if misses_witness && votes.witness_has_vote() { quorum::explain_present } else { quorum::explain };
-    let mut sentences = explain(votes, up, healthy || local.in_grace, &|id| lookup::node_name(state, id));
+    let name_of = |id: NodeId| lookup::node_name(state, id);
+    let mut sentences =
+        if local.quorate { explain(votes, up, healthy, &name_of) } else { quorum::explain_last_known(votes, &name_of) };
     for (node, report) in missing_reach(context) {
         let name = lookup::node_name(state, node);
         sentences.extend(report.problem.map(|problem| format!("{name} cannot count on the witness: {problem}.")));

@@ -103,6 +103,9 @@ pub struct RoleStepView {
     pub scenario_line: String,
     /// The id of the resource that it concerns; null for the role.
     pub resource: Option<String>,
+    /// Set if it was carried out, and the resource uses the new properties only once it is restarted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
 }
 
 /// A problem or a warning, and the field that it belongs to.

@@ -15,6 +15,8 @@ export interface Action {
   requests: ApiRequest[];
   /** Tooltip that says what will happen. */
   hint: string;
+  /** What puts the change into effect, if the cluster answers that it is only stored. */
+  followUp?: Action;
 }
 
 /** How long the page waits for the offline half of a restart, in seconds. */
@@ -196,8 +198,8 @@ export const setResourceProperty = (resource: string, name: string, value: unkno
     },
   );
 
-export const setResourceParameter = (resource: string, name: string, value: unknown): Action =>
-  createAction(
+export const setResourceParameter = (resource: string, name: string, value: unknown): Action => ({
+  ...createAction(
     'Set',
     `Set ${name} of ${resource}`,
     ['resource params', shellQuote(resource), formatAssignment(name, value)],
@@ -206,7 +208,14 @@ export const setResourceParameter = (resource: string, name: string, value: unkn
       path: `/resources/${encodeSegment(resource)}/parameters`,
       body: { [name]: value },
     },
-  );
+  ),
+  followUp: restartForNewProperties(resource),
+});
+
+export const restartForNewProperties = (resource: string): Action => ({
+  ...restartResource(resource),
+  label: `Restart ${resource}`,
+});
 
 export const setTypeProperty = (type: string, name: string, value: unknown): Action =>
   createAction(

@@ -3,7 +3,7 @@
   import { timeline } from '../stores/timeline.svelte';
   import { href } from '../ui/addresses';
   import { formatCount } from '../ui/format';
-  import { placeRequests, type LabClient } from './client-results';
+  import { describeReadBack, placeRequests, type LabClient } from './client-results';
   import { labClient } from './lab-client.svelte';
 
   let { client }: { client: LabClient } = $props();
@@ -26,12 +26,7 @@
   const keptFrom = $derived(
     client.Acknowledged + client.Failed > labClient.requests.length ? axis.x(labClient.requests[0]?.at ?? 0) : 0,
   );
-  /** While the ledger answers, a few entries are always on their way to being read back. */
-  const note = $derived.by(() => {
-    if (timeline.isPast) return 'counted until now';
-    const isFailing = client.Outages.at(-1)?.To === null;
-    return isFailing && client.Unverified > 0 ? `${client.Unverified} not read back yet` : 'written and read back';
-  });
+  const note = $derived(timeline.isPast ? 'counted until now' : describeReadBack(client));
   const counts = $derived([
     { label: 'acknowledged', count: client.Acknowledged, isBad: false },
     { label: 'lost', count: client.Lost, isBad: client.Lost > 0 },
@@ -49,7 +44,7 @@
 <div class="board-row client" data-testid="client-row">
   <div class="name">
     <a class="name-link" href={href(['client'])}>Entries</a>
-    <small>{note}</small>
+    <small data-testid="client-read-back">{note}</small>
   </div>
   <div class="counts">
     {#each counts as { label, count, isBad } (label)}

@@ -1,6 +1,6 @@
 <!-- The headline, what can be done about it, the vote meter and the link diagram. -->
 <script lang="ts">
-  import { healAll, onlineGroup, startNode } from '../api/actions';
+  import { healAll, onlineGroup, resumeNode, startNode } from '../api/actions';
   import ForceQuorum from '../quorum/ForceQuorum.svelte';
   import LinkDiagram from '../quorum/LinkDiagram.svelte';
   import VoteMeter from '../quorum/VoteMeter.svelte';
@@ -16,6 +16,7 @@
   import ActionButton from '../ui/ActionButton.svelte';
   import { formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
+  import { nodeStatus } from '../ui/pages/status';
   import { describeDamage, isVerifiedAfterOutage } from './client-results';
   import { labClient } from './lab-client.svelte';
 
@@ -54,6 +55,7 @@
   );
   const lacksQuorum = $derived(timeline.isUnknown || ['Lost', 'Unknown'].includes(timeline.quorum?.State ?? ''));
   const stopped = $derived((cluster.lab?.Nodes ?? []).filter((node) => node.Process === 'stopped'));
+  const paused = $derived(cluster.nodes.filter((node) => nodeStatus(node).state === 'Paused'));
   /** The cluster has given up on these, and no repair of the lab starts them again. */
   const failedRoles = $derived(
     cluster.groups.filter(
@@ -85,6 +87,9 @@
       {#if hasLostNothing}The client of {client?.Group} <b>lost nothing</b>.{/if}
     {/snippet}
     <div class="header-controls">
+      {#if sim.isActive && !sim.isClusterCopy}
+        <b class="scenario-name" data-testid="scenario-name">This is the simulated cluster of “{sim.title}”.</b>
+      {/if}
       {#if cluster.rewoundTo !== null && !sim.isActive}
         <span>You are looking back at {formatTime(cluster.rewoundTo)}.</span>
         <button type="button" class="btn" data-testid="back-to-now" onclick={() => (cluster.rewoundTo = null)}>
@@ -104,6 +109,9 @@
               icon="heal"
               testid="heal-all"
             />{/if}
+          {#each paused.slice(0, 3) as { Name } (Name)}
+            <ActionButton action={resumeNode(Name)} text="Resume {Name}" icon="play" testid="headline-resume-{Name}" />
+          {/each}
           {#each failedRoles.slice(0, 3) as { Name } (Name)}
             <ActionButton action={onlineGroup(Name)} text="Bring {Name} online" icon="play" testid="retry-{Name}" />
           {/each}
@@ -134,5 +142,8 @@
   .head {
     min-height: 9.25rem;
     padding-block: 1rem 0.5rem;
+  }
+  .scenario-name {
+    color: var(--sim);
   }
 </style>

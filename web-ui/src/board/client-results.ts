@@ -36,6 +36,16 @@ export function isVerifiedAfterOutage(client: LabClient, requests: readonly Clie
   return client.Outages.at(-1)?.To != null && client.Unverified <= sinceOutage;
 }
 
+/** While the ledger answers, the entries of about this long are on their way to being read back. */
+const READ_BACK_LAG_MS = 2000;
+
+/** How far the counts of lost and repeated entries can be trusted. */
+export function describeReadBack({ Outages, Unverified, IntervalMs }: LabClient): string {
+  const isFailing = Outages.at(-1)?.To === null;
+  if (!isFailing && Unverified * IntervalMs <= READ_BACK_LAG_MS) return 'read back continually';
+  return Unverified === 0 ? 'all read back' : `${Unverified.toLocaleString('en')} not read back yet`;
+}
+
 /** The least distance between two strokes, and between two crosses, in pixels. */
 const [STROKE_DISTANCE_PX, CROSS_DISTANCE_PX] = [4, 9];
 

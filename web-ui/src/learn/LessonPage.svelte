@@ -51,7 +51,8 @@
     const wanted = text;
     untrack(() => void show(wanted));
   });
-  $effect(() => () => sim.pause());
+  // A run that is still being opened must not take the place of the live cluster on the next page.
+  $effect(() => () => (sim.isActive ? sim.pause() : sim.close()));
 
   async function show(wanted: string): Promise<void> {
     const firstLine = playFromLine?.();

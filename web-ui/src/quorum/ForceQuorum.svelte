@@ -14,8 +14,8 @@
   );
   /** Prefer a running node: its state is more recent. */
   const defaultNode = $derived(
-    candidates.find((name) => name === cluster.info?.AnsweredBy) ??
-      candidates.find((name) => cluster.labNode(name)?.Process === 'running') ??
+    candidates.find((name) => cluster.labNode(name)?.Process === 'running') ??
+      candidates.find((name) => name === cluster.info?.AnsweredBy) ??
       candidates[0] ??
       '',
   );
@@ -49,6 +49,9 @@
     </select>
   </label>
   <ul>
+    {#if !isStopped}
+      <li>{node} is <strong>killed and started again</strong>, because quorum can be forced only at a start.</li>
+    {/if}
     <li>
       <strong>{node}</strong> forms the cluster alone, without asking anybody. Its configuration is authoritative from then
       on.

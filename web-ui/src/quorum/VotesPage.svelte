@@ -8,6 +8,7 @@
   import NodeName from '../ui/NodeName.svelte';
   import ObjectProperties from '../ui/ObjectProperties.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
+  import { describeStatus, nodeStatus } from '../ui/pages/status';
   import AdvicePanel from './AdvicePanel.svelte';
   import ForceQuorum from './ForceQuorum.svelte';
   import { shownSource } from './quorum-engine';
@@ -26,6 +27,10 @@
   );
   const voteText = (counts: boolean, isPresent: boolean) =>
     !isKnown ? 'Not known' : !counts ? 'No vote' : isPresent ? 'Counts' : 'Missing';
+  function describeNode(name: string): string {
+    const node = cluster.node(name);
+    return node === undefined ? '' : describeStatus(name, nodeStatus(node)).title;
+  }
   let showsProperties = $state(false);
 </script>
 
@@ -47,7 +52,7 @@
         : 'The votes are not known: no node answers'}
     >
       {humanize(quorum.QuorumType ?? '')}{#if quorum.FixQuorum === 1}, <b>forced on {quorum.ForcedBy}</b>{/if}.
-      {#if isKnown && cluster.quorumLost}This is what {cluster.info?.AnsweredBy} sees, which has no quorum.{/if}
+      {#if isKnown && cluster.quorumLost}<b>No node has quorum.</b>{/if}
       {#snippet actions()}
         <QuorumModelMenu {quorum} />{#if cluster.lab !== null}<ForceQuorum />{/if}
       {/snippet}
@@ -65,7 +70,7 @@
                   <td class:error-text={isKnown && voter.Vote > 0 && !voter.Up}>
                     {voteText(voter.Vote > 0, voter.Up)}
                   </td>
-                  <td class="wrap">{voter.Why ?? ''}</td>
+                  <td class="wrap">{voter.Why ?? (isKnown && !voter.Up ? describeNode(voter.Node) : '')}</td>
                 </tr>
               {/each}
               {#if witness !== null}
@@ -79,7 +84,7 @@
                     <a href="#/quorum/arbitration">
                       {witness.HostNode
                         ? `${witness.Healthy && isKnown ? 'Won' : 'Last held'} by ${witness.HostNode}`
-                        : 'No node has won it'}
+                        : 'No node holds it'}
                     </a>
                   </td>
                 </tr>
@@ -90,10 +95,18 @@
         <section class="panel">
           <header>
             <h2>What the votes mean</h2>
-            {#if !isKnown}<span>when a node last answered</span>{/if}
+            {#if !isKnown}
+              <span>when a node last answered</span>
+            {:else if !quorum.Quorate}
+              <span>to {cluster.info?.AnsweredBy}, which may have missed a change of the votes</span>
+            {/if}
           </header>
           <ul class="findings" data-testid="quorum-explanation">
-            {#each quorum.Explanation as sentence, i (i)}<li>{sentence}</li>{/each}
+            {#each quorum.Explanation as sentence, i (i)}
+              <li>{sentence}</li>
+            {:else}
+              <li>No node has told of these votes yet.</li>
+            {/each}
           </ul>
           <p class="panel-note">It counts votes only. <a href="#/quorum/validate">Validate</a> plays each fault.</p>
         </section>

@@ -44,31 +44,42 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
   ];
 }
 
-/** How `QuorumSpan.Present` names the witness. */
+/** How a `QuorumSpan` names the witness. */
 const WITNESS = 'witness';
 
-/** The answering node's report, with who is present taken from the history, which has the view of all nodes. */
+/**
+ * The answering node's report, with the votes taken from the history, which has the view of all nodes. The node's reasons
+ * and explanation stay only as far as they are about those votes.
+ */
 export function votesAt(reported: Quorum, history: History, time: number): Quorum {
   const span = spanAt(history.Quorum, time);
   if (span === undefined || span.Votes === 0) return reported;
   const isUp = (name: string) =>
     ['Up', 'Paused'].includes(spanAt(history.Nodes.find((lane) => lane.Name === name)?.Spans, time)?.State ?? '');
+  const weightOf = (name: string) => Number(span.Voters.includes(name));
   const witness = spanAt(history.Witness, time);
+  // A node that has quorum learns of a loss a moment late, and a frozen one never.
+  const isOutdated =
+    reported.Quorate &&
+    (span.State === 'Lost' ||
+      reported.Voters.some(({ Node, Vote, Up }) => Vote > 0 && Up && !span.Present.includes(Node)));
   return {
     ...reported,
     Votes: span.Votes,
     Needed: span.Needed,
     Present: span.Present.length,
-    Voters: reported.Voters.map((voter) =>
-      span.Present.includes(voter.Node)
-        ? { ...voter, Vote: 1, Up: true }
-        : { ...voter, Up: voter.Vote === 0 && isUp(voter.Node) },
-    ),
+    Explanation: isOutdated ? [] : reported.Explanation,
+    Voters: reported.Voters.map((voter) => {
+      const Vote = weightOf(voter.Node);
+      const Up = Vote > 0 ? span.Present.includes(voter.Node) : isUp(voter.Node);
+      return { ...voter, Vote, Up, Why: Vote === voter.Vote && Up === voter.Up ? voter.Why : null };
+    }),
     Witness: reported.Witness && {
       ...reported.Witness,
-      DynamicWeight: span.Present.includes(WITNESS) ? 1 : reported.Witness.DynamicWeight,
+      DynamicWeight: weightOf(WITNESS),
       Healthy: witness?.State === 'Held',
-      HostNode: witness?.Node ?? reported.Witness.HostNode,
+      HostNode: witness?.Node ?? (reported.Quorate ? reported.Witness.HostNode : null),
+      Why: reported.Quorate && weightOf(WITNESS) === reported.Witness.DynamicWeight ? reported.Witness.Why : null,
     },
   };
 }

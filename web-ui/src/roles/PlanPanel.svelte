@@ -52,7 +52,7 @@
       {:else if showsDocument}
         <p>The role as it will be. <code>cluster apply</code> sets what a file has, and removes nothing.</p>
       {:else if lines.length === 0}
-        <p>Nothing is to be done. Each change shows its command here.</p>
+        <p>All of this is stored. Each change shows its command here.</p>
       {/if}
     {/if}
   </div>

@@ -1,4 +1,5 @@
 /** The state of the role editor: the draft, what the cluster says of it, and its copy in the tab's session storage. */
+import { restartForNewProperties } from '../api/actions';
 import { errorText } from '../api/error-text';
 import { parseJson, Refusal } from '../api/client';
 import { cluster } from '../stores/cluster.svelte';
@@ -123,7 +124,11 @@ export class RoleEditor {
     let isComplete = false;
     try {
       const plan = await applyRole(JSON.parse(text) as RoleChange, this.tables);
-      for (const step of plan.Steps.slice(0, plan.Done)) ui.record(step.Command, 'accepted');
+      for (const { Command, Note, Resource } of plan.Steps.slice(0, plan.Done)) {
+        ui.record(Command, 'accepted');
+        const name = this.draft.Resources.find((resource) => resource.Id === Resource)?.Name;
+        if (Note != null) ui.showNote(Command, Note, name === undefined ? undefined : restartForNewProperties(name));
+      }
       isComplete = plan.Problems.length === 0;
       this.#refusals = plan.Problems.map((finding) => ({ finding, value: this.#valueAt(finding) }));
       if (isComplete || plan.Done > 0)

@@ -1,4 +1,5 @@
 /** The playground: simulations that an address opens, and the addresses that share them. It needs no service. */
+import { untrack } from 'svelte';
 import { API } from '../api/client';
 import { router } from '../stores/router.svelte';
 import { href } from '../ui/addresses';
@@ -7,6 +8,8 @@ import { sim } from './sim.svelte';
 
 export const BROKEN_LINK =
   'This link is damaged; probably its end was cut off on the way. Ask for it again, in a file.';
+
+const SIMULATED_ENTRY = 'simulated';
 
 export interface ShareLink {
   title: string;
@@ -30,6 +33,25 @@ class PlaygroundStore {
     addEventListener('hashchange', () => void this.#openShared(location.hash));
     const isShared = await this.#openShared(location.hash);
     if (!isShared && this.isStandalone && !sim.isActive && router.path.length === 0) router.replace('#/learn');
+  }
+
+  /**
+   * Ends a lesson or a scenario when a bookmark, or Back, leads to an address of the live cluster. Its own address opens it
+   * again. The browser's history notes which of its entries showed a simulation. Lasts as long as the calling component.
+   */
+  watchAddress(): void {
+    const wasSimulated = () => history.state === SIMULATED_ENTRY;
+    $effect(() => {
+      const isClusterAddress = /^(#\/.*)?$/.test(router.fragment) && router.path[0] !== 'learn';
+      untrack(() => {
+        const isScenario = sim.isActive && !sim.isClusterCopy && this.isStandalone === false;
+        if (isScenario && isClusterAddress && !router.isFromPage && !wasSimulated()) sim.close();
+      });
+    });
+    $effect(() => {
+      void router.fragment;
+      if (wasSimulated() !== sim.isActive) history.replaceState(sim.isActive ? SIMULATED_ENTRY : null, '');
+    });
   }
 
   /** Simulates a scenario. `address` opens the same one; null if only its text can. */

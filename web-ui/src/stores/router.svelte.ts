@@ -10,23 +10,33 @@ class Router {
   path = $derived<readonly string[]>(parseAddress(this.pathHref).path);
   /** To be read only; `setQuery` changes it. */
   query = $derived(parseAddress(this.fragment).query);
+  /** The page itself has led to this address, and not a bookmark, the address bar or Back. */
+  isFromPage = false;
 
   /** Follows the browser's address from now on. */
   start(): void {
     this.fragment = location.hash;
-    addEventListener('hashchange', () => (this.fragment = location.hash));
+    let clicked: string | null = null;
+    const noteLink = ({ target }: Event) => {
+      const address = (target as Element).closest('a')?.href;
+      if (address !== undefined && address !== location.href) clicked = address;
+    };
+    addEventListener('click', noteLink, { capture: true });
+    addEventListener('hashchange', () => {
+      [this.fragment, this.isFromPage, clicked] = [location.hash, clicked === location.href, null];
+    });
   }
 
   /** Goes to an address, as a click on a link does. */
   go(address: string): void {
     if (address !== location.hash) history.pushState(null, '', address);
-    this.fragment = location.hash;
+    [this.fragment, this.isFromPage] = [location.hash, true];
   }
 
   /** Goes to an address without leaving a step for Back. */
   replace(address: string): void {
-    history.replaceState(null, '', address);
-    this.fragment = location.hash;
+    history.replaceState(history.state, '', address);
+    [this.fragment, this.isFromPage] = [location.hash, true];
   }
 
   /** Sets query parameters and keeps the others; null removes one. Only `push` leaves a step for Back. */

@@ -1,4 +1,4 @@
-/** UI state: the selection, recent commands and error toasts. */
+/** UI state: the selection, recent commands and toasts. */
 import { errorText } from '../api/error-text';
 import { Refusal, send, UnreachableError } from '../api/client';
 import type { Action } from '../api/actions';
@@ -26,15 +26,18 @@ export interface CommandRecord {
   outcome: 'sent' | 'accepted' | 'refused' | 'unreachable';
 }
 
-/** An error message for a failed action. */
+/** Why an action failed, or what the cluster has noted about one that it accepted. */
 export interface Toast {
   id: number;
+  isError: boolean;
   title: string;
   /** `ERROR_... (5071)`, when the cluster gave one. */
   code: string;
   text: string;
   facts: [string, string][];
   command: string;
+  /** What remains to be done. A toast with one stays until it is dismissed. */
+  followUp?: Action;
 }
 
 const MAX_COMMANDS = 50;
@@ -94,6 +97,8 @@ class UiStore {
       let response: unknown = null;
       for (const request of action.requests) response = await send(request);
       this.#setOutcome(id, 'accepted');
+      const note = (response as { Note?: unknown } | null | undefined)?.Note;
+      if (typeof note === 'string') this.showNote(action.command, note, action.followUp);
       return response;
     } catch (error) {
       this.#setOutcome(id, error instanceof Refusal ? 'refused' : 'unreachable');
@@ -108,6 +113,14 @@ class UiStore {
     return id;
   }
 
+  /** Shows what the cluster has noted about a command that it accepted. */
+  showNote(command: string, text: string, followUp?: Action): void {
+    const title = followUp === undefined ? 'Accepted' : 'Not in effect yet';
+    if (followUp !== undefined)
+      this.toasts = this.toasts.filter((toast) => toast.followUp?.command !== followUp.command);
+    this.#show({ id: this.#nextId++, isError: false, title, code: '', text, facts: [], command, followUp });
+  }
+
   dismiss(id: number): void {
     this.toasts = this.toasts.filter((toast) => toast.id !== id);
   }
@@ -118,7 +131,15 @@ class UiStore {
 
   #showError(action: Action, error: unknown): void {
     const id = this.#nextId++;
-    const toast: Toast = { id, title: 'Not done', code: '', text: String(error), facts: [], command: action.command };
+    const toast: Toast = {
+      id,
+      isError: true,
+      title: 'Not done',
+      code: '',
+      text: String(error),
+      facts: [],
+      command: action.command,
+    };
     if (error instanceof Refusal) {
       toast.title = 'Refused';
       toast.code = error.code === null ? error.symbol : `${error.symbol} (${error.code})`;
@@ -131,8 +152,12 @@ class UiStore {
       toast.title = 'No answer';
       toast.text = error.message;
     }
+    this.#show(toast);
+  }
+
+  #show(toast: Toast): void {
     this.toasts = [toast, ...this.toasts].slice(0, MAX_TOASTS);
-    setTimeout(() => this.dismiss(id), TOAST_MS);
+    if (toast.followUp === undefined) setTimeout(() => this.dismiss(toast.id), TOAST_MS);
   }
 }
 

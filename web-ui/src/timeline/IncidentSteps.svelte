@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { formatOffset } from '../ui/format';
-  import type { Incident } from './history';
+  import { concurrentSteps, type Incident } from './history';
   import type { HistoryView } from './history-view.svelte';
   import HistoryText from './HistoryText.svelte';
   import IncidentLink from './IncidentLink.svelte';
@@ -17,6 +17,7 @@
   let { view, hint = '', link }: Props = $props();
 
   const incident = $derived(view.incident);
+  const concurrent = $derived(incident === undefined ? [] : concurrentSteps(view.history.Incidents, incident));
   const [first, latest] = $derived([view.history.Incidents[0], view.history.Incidents.at(-1)]);
 </script>
 
@@ -55,6 +56,21 @@
         </li>
       {/each}
     </ol>
+    {#if concurrent.length > 0}
+      <h3 class="label">Meanwhile, from earlier causes</h3>
+      <ol>
+        {#each concurrent as step, i (i)}
+          <li data-testid="concurrent-step">
+            <span></span>
+            <time>{formatOffset(step.At - incident.From)}</time>
+            <div>
+              <HistoryText {view} text={step.Text} />
+              <IncidentLink {view} number={step.Incident} class="link">Incident {step.Incident}</IncidentLink>
+            </div>
+          </li>
+        {/each}
+      </ol>
+    {/if}
   {:else if view.source.incidentNumber !== null}
     <p>
       There is no such incident.
@@ -74,6 +90,10 @@
   }
   ol {
     padding: 0.4375rem 0;
+  }
+  h3 {
+    padding: 0.5rem 1rem 0;
+    border-top: 1px solid var(--line);
   }
   ol > li {
     display: grid;

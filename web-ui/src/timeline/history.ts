@@ -39,3 +39,14 @@ export function outageAt(lane: RoleLane, time: number): Outage | undefined {
   const outage = spanAt(lane.Outages, time);
   return outage !== undefined && (outage.To == null || outage.To > time) ? outage : undefined;
 }
+
+/** The steps that earlier incidents had from the beginning of `incident` to that of the next, oldest first. */
+export function concurrentSteps(incidents: readonly Incident[], incident: Incident) {
+  const until = incidents.find((other) => other.Number > incident.Number)?.From ?? Infinity;
+  return incidents
+    .filter((other) => other.Number < incident.Number)
+    .flatMap(({ Number, Steps }) =>
+      Steps.filter(({ At }) => At >= incident.From && At < until).map((step) => ({ ...step, Incident: Number })),
+    )
+    .sort((a, b) => a.At - b.At);
+}

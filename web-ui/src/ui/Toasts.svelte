@@ -1,8 +1,11 @@
-<!-- Error toasts, with the cluster's message and code. -->
+<!-- Refusals, with the cluster's message and code, and its notes on what it has accepted. -->
 <script lang="ts">
   import { fly } from 'svelte/transition';
+  import WhatIfButton from '../sim/components/WhatIfButton.svelte';
+  import { sim } from '../sim/sim.svelte';
   import { ui } from '../stores/ui.svelte';
   import { animationMs } from '../stores/appearance.svelte';
+  import ActionButton from './ActionButton.svelte';
   import Icon from './Icon.svelte';
 
   const firstFacts = (facts: [string, string][]) => facts.slice(0, 6);
@@ -10,8 +13,12 @@
 
 <div class="toasts" role="alert" aria-live="assertive">
   {#each ui.toasts as toast (toast.id)}
-    <article data-tone="bad" data-testid="toast" transition:fly={{ x: 30, duration: animationMs(180) }}>
-      <Icon name="cross" size={16} />
+    <article
+      data-tone={toast.isError ? 'bad' : 'busy'}
+      data-testid="toast"
+      transition:fly={{ x: 30, duration: animationMs(180) }}
+    >
+      <Icon name={toast.isError ? 'cross' : toast.followUp === undefined ? 'check' : 'warning'} size={16} />
       <div>
         <p>
           <strong>{toast.title}</strong>{#if toast.code}<span class="mono code">{toast.code}</span>{/if}
@@ -23,6 +30,17 @@
           </p>
         {/if}
         <p class="mono command">{toast.command}</p>
+        {#if toast.followUp !== undefined && !sim.isActive}
+          <p class="follow-up">
+            <ActionButton
+              action={toast.followUp}
+              icon="retry"
+              testid="follow-up"
+              onAccepted={() => ui.dismiss(toast.id)}
+            />
+            <WhatIfButton action={toast.followUp} />
+          </p>
+        {/if}
       </div>
       <button type="button" class="plain close" aria-label="Close" onclick={() => ui.dismiss(toast.id)}>
         <Icon name="cross" size={14} />
@@ -79,6 +97,13 @@
   .command {
     margin-top: 0.25rem;
     color: var(--faint);
+  }
+  .follow-up {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.375rem;
+    align-items: center;
+    margin-top: 0.5rem;
   }
   .close {
     align-self: flex-start;

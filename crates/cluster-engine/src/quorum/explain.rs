@@ -49,6 +49,17 @@ pub fn explain_present(
     sentences
 }
 
+/// Who has a vote and how many are needed, for a node that has no quorum. It gives no verdict: the votes may have changed
+/// without this node, so that those which it hears add up to a majority that does not exist.
+#[must_use]
+pub fn explain_last_known(votes: &Votes, name: &dyn Fn(NodeId) -> String) -> Vec<String> {
+    let explainer = Explainer { votes, up: &VecSet::new(), witness_healthy: false, name };
+    vec![
+        format!("As far as this node knows, {}", explainer.describe_voters()),
+        format!("Quorum takes {} of {}, more than half.", votes_needed(votes), votes.total()),
+    ]
+}
+
 struct Explainer<'a> {
     votes: &'a Votes,
     up: &'a VecSet<NodeId>,

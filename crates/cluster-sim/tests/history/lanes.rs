@@ -134,10 +134,13 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
         WITNESS => moment.nodes.iter().any(|node| node.hosts_witness),
         name => moment.node(name).is_some_and(can_vote),
     };
+    let has_vote = |node: &Node| node.member.is_some_and(|member| member.has_vote);
+    let is_voter = |voter: &String| voter == WITNESS || moment.node(voter).is_some_and(has_vote);
     let mut with_lease =
         moment.nodes.iter().filter(|node| can_vote(node) && node.has_lease && node.is_of_newest_lineage);
     is_state_true
         && (span.votes, span.needed) == (moment.vote_count, moment.vote_count / 2 + 1)
+        && span.voters.iter().all(is_voter)
         && span.present.iter().all(is_present)
         && with_lease.all(|node| span.present.contains(&node.name))
 }

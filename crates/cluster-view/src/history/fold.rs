@@ -235,6 +235,7 @@ impl Fold {
             state: votes.status,
             votes: votes.total,
             needed: votes.needed(),
+            voters: votes.voters.clone(),
             present: votes.present.clone(),
         });
         let witness = || {

@@ -68,6 +68,7 @@ pub(super) enum Evidence {
 pub(super) struct Votes {
     pub(super) status: QuorumStatus,
     pub(super) total: usize,
+    pub(super) voters: Vec<String>,
     pub(super) present: Vec<String>,
 }
 
@@ -504,6 +505,7 @@ impl Fold {
                 witness.1.as_ref().filter(|_| has_witness_vote && witness.0 == WitnessStatus::Held).filter(is_present);
             voters().filter(is_present).cloned().chain(holder.map(|_| WITNESS.to_owned())).collect::<Vec<_>>()
         };
+        let names: Vec<String> = voters().cloned().chain(has_witness_vote.then(|| WITNESS.to_owned())).collect();
         let has_lease =
             |node: &NodeTrack| node.quorate_lineage().is_some() || node.evidence == Evidence::ReplicatedState;
         let is_in_grace = |node: &NodeTrack| node.status() == Some(NodeStatus::InGrace);
@@ -513,13 +515,17 @@ impl Fold {
             let is_of_lineage =
                 |node: &NodeTrack| node.current_report().is_none_or(|report| report.lineage == self.lineage);
             let present = votes_of(&|_, node| (has_lease(node) || is_in_grace(node)) && is_of_lineage(node));
-            return Votes { status, total, present };
+            return Votes { status, total, voters: names, present };
         }
         let sides = self.nodes.values().filter_map(NodeTrack::current_report).map(|report| {
             votes_of(&|name, node| !report.unheard.contains(name) && !node.is_ended() && !node.is_frozen())
         });
-        let mut votes =
-            Votes { status: QuorumStatus::Lost, total, present: sides.max_by_key(Vec::len).unwrap_or_default() };
+        let mut votes = Votes {
+            status: QuorumStatus::Lost,
+            total,
+            voters: names,
+            present: sides.max_by_key(Vec::len).unwrap_or_default(),
+        };
         let is_unknown = |node: &NodeTrack| node.status() == Some(NodeStatus::Unknown);
         let unknown = votes_of(&|_, node| is_unknown(node)).len()
             + usize::from(has_witness_vote && witness.0 != WitnessStatus::Held);

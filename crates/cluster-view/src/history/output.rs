@@ -205,6 +205,8 @@ pub struct QuorumSpan {
     /// How many votes count, the witness's included. 0: not known.
     pub votes: usize,
     pub needed: usize,
+    /// Who has these votes. A node without quorum may know only an older set. The witness is `witness`.
+    pub voters: Vec<String>,
     /// The voters that are with the side that has quorum or, if none has, the most votes. The witness is `witness`.
     pub present: Vec<String>,
 }

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { cluster } from '../../stores/cluster.svelte';
   import Icon from '../../ui/Icon.svelte';
+  import { unhealthyRoles } from '../../ui/pages/status';
   import { forecasts } from '../forecasts.svelte';
   import { quoteName } from '../scenario-lines';
   import { sim } from '../sim.svelte';
@@ -16,9 +17,8 @@
   const nextVictim = $derived(sim.isActive && sim.currentFault !== null && running.length > 1 ? running[0] : undefined);
   const tolerance = $derived.by(() => {
     const result = sim.isActive || cluster.rewoundTo !== null ? null : forecasts.tolerance;
-    // It is about the roles that run, and would read as an all-clear while others have failed.
-    const hasFailedRole = cluster.groups.some((group) => group.State === 'Failed');
-    return hasFailedRole && result?.Critical.length === 0 ? null : result;
+    // It is about the roles that run, and would read as an all-clear while others do not.
+    return result?.Critical.length === 0 && unhealthyRoles().length > 0 ? null : result;
   });
   const isAsked = (lines: string[]) => sim.isActive && sim.currentFault?.texts.join() === lines.join();
 </script>

@@ -5,7 +5,7 @@
 import type { ClusterNode, Group, Resource } from '../../api/types';
 import { cluster } from '../../stores/cluster.svelte';
 import { timeline } from '../../stores/timeline.svelte';
-import { spanAt, type Outage } from '../../timeline/history';
+import { outageAt, spanAt, type Outage } from '../../timeline/history';
 import { NODE_STYLES, ROLE_STYLES } from '../../timeline/lane-layout';
 import { latestStart } from '../../trace/start-order';
 import { humanize, stateTone } from '../format';
@@ -24,11 +24,15 @@ export function nodeStatus(node: ClusterNode): Status {
 }
 
 export function roleStatus(group: Group): Status & { node: string } {
-  const span = spanAt(timeline.role(group.Name)?.Spans, timeline.at);
-  if (span === undefined) return { state: group.State, node: group.OwnerNode, isLastKnown: cluster.stale };
+  const lane = timeline.role(group.Name);
+  const span = spanAt(lane?.Spans, timeline.at);
+  if (lane === undefined || span === undefined)
+    return { state: group.State, node: group.OwnerNode, isLastKnown: cluster.stale };
   const node = span.Node ?? group.OwnerNode;
   const style = span.State === 'Partial' ? { ...ROLE_STYLES.Partial, label: 'Partly online' } : ROLE_STYLES[span.State];
-  return { state: span.State, style, node, isLastKnown: timeline.isUnknown };
+  // A role that starts after a failure is still away, as the headline counts it.
+  const isUnhealthy = span.State === 'Starting' ? outageAt(lane, timeline.at) !== undefined : style.isBad;
+  return { state: span.State, style: { ...style, isBad: isUnhealthy }, node, isLastKnown: timeline.isUnknown };
 }
 
 /** The roles that run on a node, or last ran there. */

@@ -80,21 +80,27 @@ async fn apply(
     });
     let failed = |_| Refusal::new(win32::ERROR_INVALID_DATA, "The draft could not be compared with the cluster.");
     let mut plan = planned.await.map_err(failed)??;
-    let mut done = 0;
-    while !query.dry_run && plan.problems.is_empty() && done < plan.steps.len() {
-        match execute(&api, &plan.steps[done]).await {
-            Ok(()) => done += 1,
-            Err(error) => plan.problems.push(plan.steps[done].problem(&error.refusal)),
+    let mut notes = Vec::new();
+    while !query.dry_run && plan.problems.is_empty() && notes.len() < plan.steps.len() {
+        let step = &plan.steps[notes.len()];
+        match execute(&api, step).await {
+            Ok(note) => notes.push(note),
+            Err(error) => plan.problems.push(step.problem(&error.refusal)),
         }
     }
-    Ok(Json(plan.into_view(done)))
+    let mut view = plan.into_view(notes.len());
+    for (step, note) in view.steps.iter_mut().zip(notes) {
+        step.note = note;
+    }
+    Ok(Json(view))
 }
 
 /// Carries out a command. Private properties go through the resource's library, which checks and stores them.
-async fn execute(api: &Api, step: &RoleStep) -> ApiResult<()> {
+/// Returns a note if they take effect only after a restart.
+async fn execute(api: &Api, step: &RoleStep) -> ApiResult<Option<String>> {
     let object = Object::Resource(step.id);
     if let AdminCommand::SetParameters { values, .. } = &step.command {
-        return private_properties::set(api, &object, &assignments_to_json(values), Hop::first()).await.map(drop);
+        return private_properties::set(api, &object, &assignments_to_json(values), Hop::first()).await;
     }
     let mut operations = api.read_state(|context| step.command.operations(context.state, step.id, &[])).await??;
     operations.retain(|operation| !matches!(operation, Operation::SetPrivate { .. }));
@@ -108,5 +114,5 @@ async fn execute(api: &Api, step: &RoleStep) -> ApiResult<()> {
     if let Some(target) = api.read_state(|context| step.command.wait_target(context.state)).await? {
         api.wait_settled(target, Some(STEP_WAIT_S)).await;
     }
-    Ok(())
+    Ok(None)
 }

@@ -104,8 +104,13 @@ fn node_without_quorum_counts_only_reachable_votes() {
         let quorum = server.get("/quorum").await;
         assert_eq!((&quorum["Quorate"], &quorum["Witness"]["Healthy"]), (&json!(false), &json!(false)));
         assert_eq!(quorum["Present"], json!(2), "nodes 1 and 2 are in contact; the witness state is unknown: {quorum}");
-        let last = quorum["Explanation"].as_array().and_then(|all| all.last()).and_then(Json::as_str);
-        assert!(last.is_some_and(|text| text.starts_with("This node has no quorum")), "{quorum}");
+        // Two of three votes look like a majority, and yet there is none.
+        let explanation = [
+            "As far as this node knows, 3 votes are in force: n1, n2 and the disk witness.",
+            "Quorum takes 2 of 3, more than half.",
+            "This node has no quorum: it runs nothing, answers with its last known state, and keeps trying to join.",
+        ];
+        assert_eq!(quorum["Explanation"], json!(explanation));
     });
 }
 

@@ -1,0 +1,145 @@
+/**
+ * A demo off the usual path: a bookmark during a lesson, a failed role, paused nodes, and a node that has missed a change
+ * of the votes. The demo must be fresh and its own, and is left without two of its nodes.
+ *
+ *   WOLFDEN_PROGRAM=cluster WOLFDEN_URL=$(cluster dashboard) node e2e/degraded-cluster.mjs
+ */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import {
+  accessibilityErrors,
+  browserPath,
+  check,
+  eventually,
+  expectText,
+  openPage,
+  savePicture,
+  StepRunner,
+  textOf,
+} from './browser.mjs';
+
+const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());
+const steps = new StepRunner(page);
+const byTestId = (id) => page.getByTestId(id);
+const expect = (id, pattern) => expectText(byTestId(id), pattern);
+const go = (address) => page.evaluate((hash) => (location.hash = hash), `#/${address}`);
+const get = (path) => page.evaluate(async (path) => (await fetch(`/api/v1${path}`)).json(), path);
+const waitForLive = () => page.locator('[data-testid="connection"][data-kind="live"]').waitFor();
+const waitForVote = (name, vote) => page.locator(`[data-testid="vote-${name}"][data-vote="${vote}"]`).waitFor();
+const waitUntilWhole = async () => {
+  await expect('headline', /^All well$/);
+  for (const node of ['n1', 'n2', 'n3']) await waitForVote(node, 1);
+};
+
+const run = (...args) => promisify(execFile)(process.env.WOLFDEN_PROGRAM, args);
+async function checkPage(name) {
+  await savePicture(page, name);
+  const errors = await accessibilityErrors(page);
+  check(errors.length === 0, errors.slice(0, 3).join(' | '));
+}
+
+await steps.step("a link shows a lesson's cluster on the board, and a bookmark or Back the live one", async () => {
+  const openLesson = async () => {
+    await go('learn/8');
+    await page.locator('[data-testid="lesson"][data-ready="true"]').waitFor();
+  };
+  await waitForLive();
+  await openLesson();
+  await byTestId('nav-Board').click();
+  await expect('scenario-name', /^This is the simulated cluster of “.+”/);
+  await checkPage('lesson-on-board');
+  await page.setViewportSize({ width: 390, height: 844 });
+  // Nothing has happened yet, so a phone shows no lane.
+  await byTestId('time-slider').waitFor({ state: 'hidden' });
+  await savePicture(page, 'lesson-on-board-narrow');
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await byTestId('nav-Nodes').click();
+  await byTestId('node-row-n1').waitFor();
+  await page.goBack();
+  await byTestId('scenario-name').waitFor();
+
+  await openLesson();
+  await page.goto(new URL('#/', page.url()).href);
+  await waitForLive();
+  await openLesson();
+  await page.goBack();
+  await waitForLive();
+  await byTestId('group-Ledger').waitFor();
+});
+
+await steps.step('a failed role has its button under the headline, and there is no all-clear', async () => {
+  await waitUntilWhole();
+  await run('resource', 'set', 'Web Server', 'RestartAction=0');
+  await expect('tolerance', /^Any one node may fail/);
+  await run('resource', 'fail', 'Web Server');
+  await expect('headline', /^Web has failed/);
+  await expect('nav-Roles', /^Roles ?1/);
+  await checkPage('failed-role');
+  check((await textOf(byTestId('tolerance'))) === '', await textOf(byTestId('tolerance')));
+  await byTestId('retry-Web').click();
+  await expect('headline', /^All well$/);
+});
+
+await steps.step('roles that wait on paused nodes are counted alike, and the headline resumes the nodes', async () => {
+  await waitUntilWhole();
+  const { OwnerNode: owner } = await get('/groups/Ledger');
+  const others = ['n1', 'n2', 'n3'].filter((node) => node !== owner);
+  const roles = (await get('/groups')).filter((group) => group.OwnerNode === owner && group.State === 'Online');
+  for (const node of others) await run('node', 'pause', node);
+  await run('lab', 'kill', owner);
+  await expect('subline', /A paused node starts no role until it is resumed/);
+  await expect('nav-Roles', new RegExp(`^Roles ?${roles.length}\\b`));
+  const { Unverified } = await eventually('the client fails', async () => {
+    const client = await get('/lab/client');
+    return client.Outages.at(-1)?.To === null && client;
+  });
+  await expect(
+    'client-read-back',
+    new RegExp(Unverified === 0 ? '^all read back$' : `^${Unverified} not read back yet$`),
+  );
+  await checkPage('paused-nodes');
+  for (const node of others) await byTestId(`headline-resume-${node}`).click();
+  await expect('token-Ledger', /Online/);
+  await byTestId('head')
+    .getByRole('button', { name: `Start ${owner}` })
+    .click();
+});
+
+await steps.step('a node that has slept through a change of the votes does not count the old ones', async () => {
+  await waitUntilWhole();
+  await run('lab', 'freeze', 'n1');
+  await waitForVote('n1', 0);
+  await waitForVote('Cluster Disk 1', 1);
+  await run('lab', 'kill', 'n2', 'n3');
+  await run('lab', 'thaw', 'n1');
+  await go('quorum');
+  await expect('voter-n1', /^n1 No vote n1 has no quorum$/);
+  await expect('quorum-explanation', /^As far as this node knows.*This node has no quorum/);
+  await expect('page-title', /^0 of 3 votes, and 2 are needed$/);
+  await expect('voter-n2', /^n2 Missing n2 is down$/);
+  await expect('voter-witness', /Missing No node holds it$/);
+  const text = await textOf(byTestId('quorum-explanation'));
+  check(!/Quorum is kept|fails next/.test(text), text);
+  await checkPage('votes-without-quorum');
+});
+
+await steps.step('the dialog that forces quorum tells of the kill, and its forecast gets a verdict', async () => {
+  await go('');
+  await byTestId('force-open').click();
+  await expect('force-dialog', /n1 is killed and started again/);
+  await savePicture(page, 'force-dialog');
+  await byTestId('whatif-force n1').click();
+  await expect('headline', /^If quorum is forced on n1, .*quorum is back/);
+  await byTestId('sim-leave').click();
+  await waitForLive();
+  await byTestId('force-open').click();
+  await byTestId('force-quorum').click();
+  await expect('headline', /^Quorum is forced on n1/);
+  // Whether the times held depends on the load of this machine.
+  await expect('forecast', /The forecast (held|was wrong)/);
+  await savePicture(page, 'forced-verdict');
+});
+
+await steps.step('the page threw no errors', () => check(problems.length === 0, problems.join(' | ')));
+await browser.close();
+process.exit(steps.summary());
