@@ -120,7 +120,7 @@ fn pictures_and_film_of_the_book_are_made() {
     let (lab, folder) = match std::env::var("WOLFDEN_PICTURES") {
         // Pictures that are kept show the times of the demo as it is.
         Ok(folder) => (Lab::demo(&test_dir), folder),
-        Err(_) => (patient(Lab::demo(&test_dir)), test_dir.path().display().to_string()),
+        Err(_) => (with_tolerant_heartbeats(Lab::demo(&test_dir)), test_dir.path().display().to_string()),
     };
     let variables = [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_PICTURES", folder.as_str())];
     assert_all_passed("pictures of the book", &run(&test_dir, "pictures.mjs", &variables));
