@@ -153,8 +153,7 @@ fn run_case(test_dir: &TestDir, number: usize, is_long_run: bool) -> (bool, Stri
     }
     let (_, before) = trial.outcome();
     let (outcome, outage) = trial.inject_and_watch(fault, &forecast, &before);
-    let drift_ms = web.map_or(0, |web| trial.start_time_drift(web));
-    let agrees = is_as_forecast(&outcome, &forecast, &before) && (!is_long_run || outage.is_as_forecast(web, drift_ms));
+    let agrees = is_as_forecast(&outcome, &forecast, &before) && (!is_long_run || outage.is_as_forecast(web));
     let file = test_dir.path().join(format!("forecast-{number}.json"));
     std::fs::write(&file, saved).expect("the file can be written");
     let verdict: Value = {
@@ -206,10 +205,9 @@ fn is_as_forecast((has_quorum, owners): &Outcome, forecast: &Forecast, before: &
 }
 
 impl ClientOutage {
-    /// `web` is `None` if Web was forecast to be unaffected. The range holds for the start times that it assumed, so it is
-    /// widened by the `drift_ms` of those.
-    fn is_as_forecast(self, web: Option<&GroupForecast>, drift_ms: u64) -> bool {
-        let tolerance = |ms: u64| CLIENT_TOLERANCE_MS + ms / 10 + drift_ms;
+    /// `web` is `None` if Web was forecast to be unaffected.
+    fn is_as_forecast(self, web: Option<&GroupForecast>) -> bool {
+        let tolerance = |ms: u64| CLIENT_TOLERANCE_MS + ms / 10;
         match self {
             ClientOutage::None => web.is_none(),
             ClientOutage::Ended(ms) => web.and_then(|web| web.outage.as_ref()).is_some_and(|range| {
@@ -378,16 +376,6 @@ impl Trial<'_> {
         let seconds = report.split_once("kill n1: the longest outage is ").and_then(|(_, rest)| rest.split(' ').next());
         let seconds: f64 = seconds.and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("{report}"));
         assert!(seconds * 1_000.0 >= SLOW_START_MS as f64, "{report}");
-    }
-
-    /// By how much the latest starts of a group's resources differ from the times that its forecast assumed, in all, ms. That
-    /// follows the load of the machine. The slow script's own time must not be missing, which `run_case` checks.
-    fn start_time_drift(&self, group: &GroupForecast) -> u64 {
-        let state = self.lab.get("/simulations/state");
-        let drift = |(name, assumed_ms): &(String, Option<u64>)| {
-            Some(state["Conditions"]["Resources"][name.as_str()]["OnlineMs"][0].as_u64()?.abs_diff((*assumed_ms)?))
-        };
-        group.start_times.iter().filter_map(drift).sum()
     }
 
     fn outcome(&self) -> Outcome {
