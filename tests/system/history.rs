@@ -262,6 +262,13 @@ fn forced_quorum_is_told_and_is_no_death() {
         .iter()
         .find(|incident| incident.causes.iter().any(|cause| cause.kind == IncidentKind::Killed));
     assert!(killed.is_some_and(|incident| incident.is_quorum_lost), "{history:#?}");
+
+    // Its store remembers that it was forced, but a later start forces nothing.
+    lab.node_action("n3", "kill");
+    lab.restart_node("n3");
+    let history = wait_for_history(&lab, |history| node_now(history, "n3") == Some(NodeStatus::Up) && is_well(history));
+    let causes = history.incidents.iter().flat_map(|incident| &incident.causes);
+    assert_eq!(causes.filter(|cause| cause.kind == IncidentKind::Forced).count(), 1, "{history:#?}");
     lab.shutdown();
 }
 

@@ -13,7 +13,7 @@ use cluster_api::{Level, Refusal, names};
 use cluster_engine::ProcessState;
 use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
 use cluster_node::store::identity;
-use cluster_view::history::Process;
+use cluster_view::history::{Fact, Process};
 use cluster_view::lab::NewNode;
 use cluster_view::request::ObjectPatch;
 
@@ -150,6 +150,7 @@ impl LabState {
         self.end_processes(&name).await;
         self.clear_faults(&name)?;
         self.forget(&name)?;
+        self.history.record(Fact::NodeDeleted { node: name.clone() });
         self.emit_info(format!("{name} was removed, with its folder"), None);
         Ok(())
     }

@@ -122,6 +122,47 @@ fn verdict_counts_the_rest_of_an_outage_that_had_begun() {
 }
 
 #[test]
+fn role_that_has_failed_in_part_or_cannot_start_is_said_to() {
+    let failure = "set RestartAction 0 of Disk\nfail Disk";
+    let answer = Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), failure).ask("kill n2");
+    assert!(
+        answer.groups[0].text.starts_with("Web has failed already. It goes to n3, and what still runs"),
+        "{answer:?}"
+    );
+    let answer = Cluster::new(THREE_NODES, "pause n1\npause n3").ask("kill n2");
+    assert!(answer.groups[0].text.ends_with("is paused."), "{answer:?}");
+}
+
+#[test]
+fn role_that_comes_back_unforeseen_makes_a_forecast_wrong() {
+    let mut cluster = Cluster::new(THREE_NODES, "");
+    cluster.play(&["set RestartAction 0 of App", "fail App", "wait 10s"]);
+    let mut answer = cluster.ask("kill n2");
+    answer.groups.clear();
+    cluster.play(&["wait 1s", "kill n2", "wait 10s"]);
+    let verdict = cluster.judge(&answer).expect("it has happened");
+    assert_eq!(
+        (verdict.kind, verdict.reasons),
+        (VerdictKind::Wrong, vec!["It assumed that Web stays down.".to_owned()])
+    );
+}
+
+#[test]
+fn forced_quorum_and_a_role_taken_offline_get_a_verdict() {
+    for (before, lines) in [("kill n1 n2", &["kill n3", "force n3"][..]), ("wait 1s", &["offline Web"][..])] {
+        let mut cluster = Cluster::new(THREE_NODES, "");
+        cluster.play(&[before, "wait 10s"]);
+        let question = Question { lines: lines.iter().map(|line| (*line).to_owned()).collect(), ..Question::default() };
+        let answer = forecast::forecast(&cluster.copy(), &Question { runs: Some(4), ..question }).expect("a forecast");
+        cluster.play(&["wait 1s"]);
+        cluster.play(lines);
+        cluster.play(&["wait 20s"]);
+        let verdict = cluster.judge(&answer);
+        assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), Some(VerdictKind::Held), "{verdict:?}\n{answer:?}");
+    }
+}
+
+#[test]
 fn cut_link_is_in_the_copy() {
     // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each other.
     let cluster = Cluster::new(THREE_NODES, "dynamic quorum off\ncut n1 n3");

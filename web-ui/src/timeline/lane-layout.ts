@@ -90,6 +90,7 @@ export const INCIDENT_ICONS: Record<IncidentKind, string> = {
   Failed: 'retry',
   Paused: 'drain',
   Moved: 'arrow',
+  Offline: 'minus',
   Policy: 'stop',
   Forced: 'warning',
   Repaired: 'play',

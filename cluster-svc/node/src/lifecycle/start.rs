@@ -265,6 +265,8 @@ pub struct NodeOptions {
     pub lab: bool,
     /// It neither votes nor leads until it has joined (reference 07.6).
     pub prevent_quorum: bool,
+    /// This start has forced quorum. The identity says only that some start has.
+    pub force_quorum: bool,
     /// The port of its REST API on the network; `None` for a node on loopback.
     pub public_port: Option<u16>,
 }
@@ -289,6 +291,7 @@ pub fn start(
         links,
         lab,
         prevent_quorum,
+        force_quorum,
         public_port,
     } = options;
     let (file, stored) = StoreFile::open(&dirs.store, identity.voter)?;
@@ -366,7 +369,7 @@ pub fn start(
         table.set_link(node, None, link);
     }
     let history = Arc::new(History::new(MAX_HISTORY_NOTICES));
-    let records = Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, clock));
+    let records = Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, force_quorum, clock));
     let load_stats: Arc<LoadStats> = Arc::default();
     let findings: Arc<Findings> = Arc::default();
     let tls = Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, VALIDITY);

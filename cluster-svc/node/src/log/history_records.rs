@@ -15,8 +15,8 @@ pub(crate) struct HistoryRecords {
 }
 
 impl HistoryRecords {
-    pub(crate) fn new(node: &str, incarnation: u64, clock: Clock) -> HistoryRecords {
-        HistoryRecords { recorder: Mutex::new(Recorder::new(node, incarnation)), clock }
+    pub(crate) fn new(node: &str, incarnation: u64, is_forced: bool, clock: Clock) -> HistoryRecords {
+        HistoryRecords { recorder: Mutex::new(Recorder::new(node, incarnation, is_forced)), clock }
     }
 
     /// Records what a step of the engine has changed.

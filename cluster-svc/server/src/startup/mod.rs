@@ -382,6 +382,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         links: options.lab_cut.iter().map(|(node, direction)| (NodeId(*node), (*direction).into())).collect(),
         lab: options.lab,
         prevent_quorum,
+        force_quorum: options.force_quorum,
         public_port: public.as_ref().map(|public| public.address.port()),
     };
     let public = public.map(|public| (public.listener, public.address));

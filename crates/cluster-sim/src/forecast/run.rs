@@ -49,6 +49,10 @@ pub(super) struct GroupResult {
     pub(super) outage: Option<OutageSample>,
     /// Its state in the end; `None` if it was deleted.
     pub(super) state: Option<GroupState>,
+    /// A resource of it had failed before the question.
+    pub(super) had_failed: bool,
+    /// Why the cluster does not start it in the end, as a clause.
+    pub(super) obstacle: Option<String>,
     pub(super) resources: Vec<String>,
 }
 
@@ -96,7 +100,7 @@ pub(super) fn play(
     let has_settled = player.settle();
     let (was_interrupted, duration_ms) = (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
     let world = player.world();
-    let mut groups = BTreeMap::new();
+    let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
     for (before, after) in before.into_iter().zip(world.client_outages()) {
         let name = after.outage.name;
         let outage = after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
@@ -109,9 +113,11 @@ pub(super) fn play(
             None => Some(GroupState::Offline),
         };
         let resources = state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
-        groups.insert(name, GroupResult { from: before.node, to: after.node, outage, state, resources });
+        let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
+        let obstacle = world.newest_state().filter(|_| has_quorum).and_then(|state| obstacle(state, &name));
+        let (from, to) = (before.node, after.node);
+        groups.insert(name, GroupResult { from, to, outage, state, had_failed, obstacle, resources });
     }
-    let has_quorum = sweep::has_quorum(world);
     let failed_before = failed_drains(state_before.as_ref());
     let mut undrained = failed_drains(world.newest_state());
     undrained.retain(|node| !failed_before.contains(node));
@@ -195,6 +201,17 @@ impl Player<'_> {
         self.last_change = last_change;
         has_settled
     }
+}
+
+fn has_failed(state: &ClusterState, group: &str) -> bool {
+    state.find_group(group).is_some_and(|group| state.group_state(group.id) == GroupState::Failed)
+}
+
+/// The first reason for which a group that is wanted online is not started.
+fn obstacle(state: &ClusterState, group: &str) -> Option<String> {
+    let id = state.find_group(group)?.id;
+    state.resources_of(id).find(|resource| state.is_wanted(resource))?;
+    state.group_offline_reasons(id).into_iter().next()
 }
 
 /// The nodes whose drain has failed.

@@ -84,15 +84,28 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
             Some(GroupState::PartialOnline) => "stays partly offline",
             Some(GroupState::Online | GroupState::Offline | GroupState::Pending) => "stops and does not come back",
         };
-        return format!("{name} {end}.");
+        let obstacle = results[0].obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+        return format!("{name} {end}{obstacle}.");
     }
     let nodes = list(&nodes, "or");
     let stays = group.to.iter().all(|destination| destination.node.is_none() || destination.node == group.from);
-    let sentence = match &group.outage {
+    let verb = if stays { "restarts on" } else { "goes to" };
+    let mut sentence = match &group.outage {
         None => format!("{name} comes online on {nodes}."),
-        Some(outage) if stays => format!("{name} restarts on {nodes} and is away for {}.", outage.text),
-        Some(outage) => format!("{name} goes to {nodes} and is away for {}.", outage.text),
+        Some(outage) if results[0].had_failed => {
+            format!(
+                "{name} has failed already. It {verb} {nodes}, and what still runs of it is away for {}.",
+                outage.text
+            )
+        }
+        Some(outage) => format!("{name} {verb} {nodes} and is away for {}.", outage.text),
     };
+    let failed = results.iter().filter(|result| result.to.is_some() && result.state == Some(GroupState::Failed));
+    match failed.count() {
+        0 => {}
+        count if count == total => sentence += " One of its resources does not start.",
+        count => sentence += &format!(" In {count} of {total} runs one of its resources does not start."),
+    }
     match group.to.iter().find(|destination| destination.node.is_none()) {
         Some(nowhere) => format!("{sentence} In {} of {total} runs it stays down.", nowhere.runs),
         None => sentence,

@@ -18,6 +18,9 @@ const TOLERANCE_MS: u64 = 300;
 const LEAD_MS: u64 = 100;
 /// Causes this close together count as one, since a lab injects them one after the other.
 const JOIN_MS: u64 = 1_000;
+/// A forecast says where a group comes online that is not, but not when. That may take this much longer than in the simulator,
+/// whose services start at once.
+const START_ALLOWANCE_MS: u64 = 5_000;
 
 /// What an incident began with, as a [`History`] tells it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +67,8 @@ struct ActualOutcome {
     /// Where it serves at that time.
     node: Option<String>,
     has_failed: bool,
+    /// It is offline as wanted at that time.
+    is_offline: bool,
 }
 
 impl Cause {
@@ -86,10 +91,7 @@ impl Cause {
 /// of configuration. `now` has the times of resources as measured since, which tell why an outage was longer or shorter.
 #[must_use]
 pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, now: &Conditions) -> Option<Verdict> {
-    let (incident, from) = history.incidents.iter().find_map(|incident| {
-        let joined = incident.steps.iter().find(|step| is_action(step) && step.at >= forecast.time).map(|step| step.at);
-        Some((incident, if incident.from >= forecast.time { incident.from } else { joined? }))
-    })?;
+    let (incident, from) = first_event(history, forecast.time)?;
     let is_same_state = changed_at.is_none_or(|at| at + LEAD_MS >= from)
         && history.from <= forecast.time
         && !has_changed(history, forecast.time, from.saturating_sub(LEAD_MS));
@@ -98,7 +100,9 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
     }
     let next_cause = next_cause(history, incident, from);
     let until = next_cause.map_or(history.to, |at| at.saturating_sub(1));
-    let is_overdue = until.saturating_sub(from) > forecast.duration_ms + tolerance_ms(forecast.duration_ms);
+    let allowance_ms = if forecast.groups.iter().any(|group| group.from.is_none()) { START_ALLOWANCE_MS } else { 0 };
+    let due = from + forecast.duration_ms + tolerance_ms(forecast.duration_ms) + allowance_ms;
+    let is_overdue = until > due;
     let quorum =
         history.quorum.iter().rfind(|span| span.from <= until).map_or(QuorumStatus::Unknown, |span| span.state);
     let has_quorum = matches!(quorum, QuorumStatus::Kept | QuorumStatus::Forced);
@@ -132,6 +136,11 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
             happened.push(actual.describe(name, None));
         }
     }
+    for lane in unforeseen_returns(forecast, history, from, until.min(due)) {
+        is_wrong = true;
+        happened.push(ActualOutcome::new(lane, from, until).describe(&lane.name, None));
+        reasons.push(format!("It assumed that {} stays down.", lane.name));
+    }
     if is_over || is_overdue {
         happened.extend(describe_quorum(quorum, incident).map(str::to_owned));
     }
@@ -145,6 +154,25 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
         () => (VerdictKind::Pending, "This was forecast"),
     };
     Some(Verdict { kind, incident: incident.number, from, title: title.to_owned(), happened, reasons })
+}
+
+/// The incident in which something was first done, or began, at `since` or later; and the time of that.
+fn first_event(history: &History, since: u64) -> Option<(&Incident, u64)> {
+    let events = history.incidents.iter().filter_map(|incident| {
+        let joined = incident.steps.iter().find(|step| is_action(step) && step.at >= since).map(|step| step.at);
+        Some((incident, if incident.from >= since { incident.from } else { joined? }))
+    });
+    events.min_by_key(|(_, from)| *from)
+}
+
+/// The roles that were down in all runs, and have come back between two times.
+fn unforeseen_returns<'a>(forecast: &Forecast, history: &'a History, from: u64, until: u64) -> Vec<&'a RoleLane> {
+    let is_named =
+        |name: &String| forecast.unaffected.contains(name) || forecast.groups.iter().any(|group| group.name == *name);
+    let has_ended = |outage: &Outage| {
+        outage.from < forecast.time && outage.to_node.is_some() && outage.to.is_some_and(|to| from < to && to <= until)
+    };
+    history.roles.iter().filter(|lane| !is_named(&lane.name) && lane.outages.iter().any(has_ended)).collect()
 }
 
 /// Whether a node, a role or a cut changed between two times.
@@ -162,7 +190,10 @@ fn next_cause(history: &History, incident: &Incident, from: u64) -> Option<u64> 
         let is_opposite = (step.phase == IncidentPhase::Repair) != is_repair;
         step.at > from + if is_opposite { 0 } else { JOIN_MS }
     };
-    let steps = incident.steps.iter().filter(|step| is_deliberate(incident, step)).filter(is_later);
+    // A repair may belong to an earlier incident that still lasts.
+    let so_far = history.incidents.iter().filter(|other| other.number <= incident.number);
+    let steps =
+        so_far.flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step))).filter(is_later);
     // Once it is over, nothing that comes later is a consequence.
     let is_unrelated =
         |later: &&Incident| !is_consequence(later) || incident.to.is_some_and(|to| later.from > to + JOIN_MS);
@@ -230,6 +261,7 @@ impl ActualOutcome {
         ActualOutcome {
             away_ms: outages.map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage))).sum(),
             node: last.filter(|span| span.state.is_serving()).and_then(|span| span.node.clone()),
+            is_offline: last.is_some_and(|span| span.state == RoleStatus::Offline),
             has_failed: spans.any(|span| span.state == RoleStatus::Failed),
         }
     }
@@ -243,7 +275,9 @@ impl ActualOutcome {
     }
 
     fn describe(&self, name: &str, forecast: Option<&GroupForecast>) -> String {
-        let Some(node) = &self.node else { return format!("{name} has not come back.") };
+        let Some(node) = &self.node else {
+            return format!("{name} {}.", if self.is_offline { "is offline" } else { "has not come back" });
+        };
         if self.away_ms == 0 {
             return format!("{name} runs on {node}, and was not interrupted.");
         }

@@ -151,8 +151,11 @@ impl HistoryRecorder {
 
     fn observe_node(&mut self, at: Time, machine: &Machine, effects: &[Effect]) {
         let Some(engine) = &machine.engine else { return };
-        let new_service =
-            || Service { observer: NodeObserver::new(&machine.name), active: BTreeSet::new(), has_failed: false };
+        let new_service = || Service {
+            observer: NodeObserver::new(&machine.name, engine.config().forced),
+            active: BTreeSet::new(),
+            has_failed: false,
+        };
         let service = self.services.entry(machine.name.clone()).or_insert_with(new_service);
         service.has_failed |= effects.iter().any(|effect| matches!(effect, Effect::Fatal(_)));
         let mut records = Vec::new();

@@ -2,11 +2,12 @@
 
 use std::fmt::Write as _;
 
+use cluster_engine::Effect;
 use cluster_sim::Replicas;
 use cluster_sim::scenario::{self, SimRunner};
 use cluster_view::history::{
-    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, IncidentKind, NodeStatus, QuorumStatus, Record,
-    RoleStatus,
+    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, IncidentKind, IncidentStep, NodeStatus, QuorumStatus,
+    Record, RoleStatus, StateObserver,
 };
 
 use super::{Run, describe, play_checked};
@@ -146,6 +147,100 @@ fn headline_says_why_roles_stay_on_paused_nodes() {
     let setup = "nodes 2\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
     let Run { history, .. } = play_checked(&format!("{setup}pause n1 drain\nafter 10s\n"));
     assert!(headline(&history, 10_000).title.starts_with("n1 could not be drained."), "{}", describe(&history));
+    assert_has_step(&history, "n1 could not be drained. Web stayed there.");
+}
+
+#[test]
+fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
+    let Run { history, .. } = play_checked(
+        "nodes 2\ndisk Q\nquorum node and disk Q\nresource Name in \"Cluster Group\"\nonline \"Cluster Group\" on n1\n\
+         begin\npause n2\nafter 5s\nkill n1\nafter 10s\n",
+    );
+    assert_eq!(role_states(&history, "Cluster Group").last(), Some(&RoleStatus::Away), "{}", describe(&history));
+    let summary = &history.incidents.last().expect("there is one").summary;
+    assert!(summary.ends_with("Cluster Group cannot start on a paused node"), "{}", describe(&history));
+    assert!(steps(&history).iter().any(|step| step.ends_with("No role starts on n2 during the pause.")));
+}
+
+#[test]
+fn role_that_was_away_already_is_told_with_the_fault_that_moves_it() {
+    let Run { history, .. } = play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
+    let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
+    assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", ""));
+    assert!(death.summary.starts_with("Web moved to n"), "{}", describe(&history));
+    for incident in [failure, death] {
+        let last = incident.steps.last().expect("it has steps").text.to_string();
+        assert!(last.starts_with("Web was online again"), "{}", describe(&history));
+    }
+}
+
+#[test]
+fn repairs_that_come_together_are_told_together() {
+    // Web can run only on n1, so its outage lasts. The cut comes before the death, or after it.
+    let setup = "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
+    for faults in ["cut storage of n2\nafter 5s\nkill n1", "kill n1\nafter 5s\ncut storage of n2"] {
+        let Run { history, .. } = play_checked(&format!("{setup}{faults}\nafter 5s\nheal\nstart n1\nafter 10s\n"));
+        let latest = history.incidents.last().expect("there is one");
+        let told: Vec<String> = latest.steps.iter().map(|step| step.text.to_string()).collect();
+        for repair in ["n2 was reconnected to the storage.", "n1 was started."] {
+            assert!(told.iter().any(|step| step == repair), "{}", describe(&history));
+        }
+    }
+}
+
+#[test]
+fn role_that_is_taken_offline_is_told_and_has_no_outage() {
+    let Run { history, .. } = play("move Web to n3\nafter 5s\noffline Web\nafter 18s\nonline Web\nafter 5s");
+    assert_eq!(titles(&history), ["Web moved to n3", "Web was taken offline"]);
+    assert_eq!((history.incidents[1].kind, history.incidents[1].longest_outage_ms), (IncidentKind::Offline, None));
+    assert_has_step(&history, "Web was brought online on n3. It had been offline for 18 s.");
+    let now = history.headlines.last().expect("there is one").text.to_string();
+    assert!(now.ends_with("Web was offline for 18 s."), "{now}");
+}
+
+#[test]
+fn eviction_is_told_of_a_node_that_is_up_or_down() {
+    for (before, expected) in
+        [("", &["n3 was stopped"][..]), ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..])]
+    {
+        let Run { history, .. } = play(&format!("{before}evict n3\nafter 10s"));
+        assert_eq!(titles(&history), expected, "{}", describe(&history));
+        assert_has_step(&history, "n3 was evicted.");
+    }
+}
+
+#[test]
+fn renamed_role_is_told_by_its_new_name() {
+    let Run { history, .. } = play("kill n1\nafter 10s\ncluster group rename Web Shop\nafter 1s");
+    let now = &history.headlines.last().expect("there is one").title;
+    assert!(now.starts_with("n1 is down. Shop is back"), "{now}");
+    assert!(!history.incidents[0].summary.contains("started again"), "{}", describe(&history));
+}
+
+#[test]
+fn node_that_catches_up_does_not_repeat_an_old_move() {
+    let Run { world, history, .. } = play("move Web to n3\nuntil Web is Online on n3\npause n2\nafter 10s");
+    // It applies the whole log in one step.
+    let engine = world.machines.values().find_map(|machine| machine.engine.as_ref()).expect("the nodes run");
+    let effects: Vec<Effect> =
+        engine.state().recent_notices.notices().map(|notice| Effect::Notice(notice.into())).collect();
+    let mut records = world.history_records();
+    StateObserver::default().observe(world.now, engine, &effects, &mut records);
+    let mut builder = HistoryBuilder::default();
+    records.into_iter().for_each(|record| builder.add(record));
+    assert_eq!(titles(&builder.history(history.to)), ["Web moved to n3", "n2 was paused"]);
+}
+
+#[test]
+fn old_state_of_a_forced_node_tells_nothing_new() {
+    // n1 misses the pause, and the removal of n2.
+    let Run { history, .. } =
+        play("kill n1\nafter 5s\npause n3\nafter 5s\nkill n2\nafter 5s\nkill n3\nafter 5s\nforce n1\nafter 10s");
+    assert!(!steps(&history).iter().any(|step| step.contains("resumed")), "{}", describe(&history));
+    let is_left_out = |step: &IncidentStep| step.label == "left out";
+    let told = history.incidents.iter().filter(|incident| incident.steps.iter().any(is_left_out));
+    let numbers: Vec<u64> = told.map(|incident| incident.number).collect();
+    assert_eq!(numbers, [history.incidents.len() as u64], "{}", describe(&history));
 }
 
 #[test]
@@ -249,7 +344,7 @@ fn nodes_that_die_together_are_both_told() {
 /// The history that the other nodes have without a lab: no faults, and `lost` last answered at `at`.
 fn without_lab(run: &Run, lost: &str, at: u64) -> History {
     let is_known = |record: &Record| match &record.fact {
-        Fact::Process { .. } | Fact::Cuts(_) => false,
+        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) => false,
         Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
         Fact::LastHeard { node } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,

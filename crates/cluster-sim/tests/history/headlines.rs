@@ -78,6 +78,9 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
 
 /// The outages themselves are checked with the lanes.
 fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
+    if let Some((_, length)) = Subject::around(sentence, &["was offline for"]) {
+        return Some(has_been_offline(history, length, at));
+    }
     let prefixes = ["Last outage: ", "It was away for ", "The longest outage was "];
     let said = prefixes.iter().find_map(|prefix| sentence.strip_prefix(prefix))?;
     let length = said.rsplit(", ").next()?.trim_start_matches("at most ");
@@ -86,6 +89,17 @@ fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
     let last = ended().filter_map(|outage| outage.to).max();
     let mut meant = ended().filter(|outage| outage.to == last || !sentence.starts_with("Last"));
     Some(meant.any(|outage| format_duration(outage.length(at)) == length))
+}
+
+/// Whether by a time some role has served again after a pause of this length.
+pub(super) fn has_been_offline(history: &History, length: &str, by: u64) -> bool {
+    let mut pauses = history.roles.iter().flat_map(|lane| lane.spans.split(|span| span.state.is_serving()));
+    pauses.any(|spans| {
+        spans
+            .first()
+            .zip(spans.last())
+            .is_some_and(|(first, last)| last.to <= by && format_duration(last.to - first.from) == length)
+    })
 }
 
 /// Who is present is checked with the lanes.

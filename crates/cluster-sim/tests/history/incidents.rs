@@ -2,11 +2,14 @@
 
 use cluster_view::history::{History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration};
 
+use super::headlines::has_been_offline;
 use super::subjects::{Subject, sentences};
 use super::truth::{GroundTruth, LAG_MS, Moment, Node, Role, Service, Verdict, require};
 
 /// Faults of one kind are told in one step if they lie this close together.
 const SAME_STEP_MS: u64 = 200;
+/// Consequences of one kind are if they lie this close together.
+const SAME_CONSEQUENCE_MS: u64 = 3_000;
 /// An incident with this many steps has lost some from its middle.
 const MAX_STEPS: usize = 40;
 
@@ -215,6 +218,13 @@ impl StepCheck<'_> {
                 moment.nodes.len() > 1 && moment.nodes.iter().any(|node| node.service == Service::Running)
             });
             return Some(are_there_others && Subject::around(rest, &["for"])?.0.is_among(that_were(&is_removed)));
+        } else if let Some(rest) = sentence.strip_prefix("No role starts on ") {
+            return Some(Subject::before(rest, &["during the pause"])?.is_among(that_were(&Node::is_paused)));
+        } else if let Some(subject) = Subject::before(sentence, &["was evicted", "were evicted"]) {
+            let is_gone = |name: &&String| {
+                truth.during(at, self.end).iter().any(|moment| moment.members().all(|node| node.name != **name))
+            };
+            return Some(subject.is_among(self.history.nodes.iter().map(|lane| &lane.name).filter(is_gone)));
         } else if let Some((subject, _)) = Subject::around(sentence, &["discarded"]) {
             let is_forced = truth.during(at, at).iter().any(|moment| moment.force_count > 0);
             return Some(is_forced && subject.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, has_ended)));
@@ -232,6 +242,7 @@ impl StepCheck<'_> {
             })
             .or_else(|| done(&["was paused", "were paused"], &|a, b| !a.is_paused() && b.is_paused()))
             .or_else(|| done(&["was resumed", "were resumed"], &|a, b| a.is_paused() && !b.is_paused()))
+            .or_else(|| became(&["could not be drained"], &Node::is_paused))
             .or_else(|| became(&["joined again"], &Node::is_up))
             .or_else(|| became(&["won the witness by arbitration"], &|node| node.hosts_witness))
             .or_else(|| became(&["lost contact"], &|node| !node.has_lease || is_removed(node)))
@@ -252,11 +263,21 @@ impl StepCheck<'_> {
             let (node, length) = rest.split_once(", after ")?;
             let mut outages = self.history.roles.iter().flat_map(|lane| &lane.outages);
             let is_meant = |outage: &cluster_view::history::Outage| {
-                outage.incident == self.incident.number && length.ends_with(&format_duration(outage.length(0)))
+                // The end of an outage is also told by a later incident that has moved its role.
+                let ends_here = outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
+                outage.incident <= self.incident.number
+                    && ends_here
+                    && length.ends_with(&format_duration(outage.length(0)))
             };
             return Some(
                 outages.any(is_meant) && role.is_among(that_were(&|role| role.serves_on.iter().any(|on| on == node))),
             );
+        } else if let Some((_, length)) = Subject::around(sentence, &["had been offline for"]) {
+            return Some(has_been_offline(self.history, length, self.end));
+        } else if let Some(subject) = Subject::before(sentence, &["stayed there"]) {
+            let is_paused =
+                |name: &String| truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused));
+            return Some(subject.is_among(that_were(&|role| role.serves_on.iter().any(is_paused))));
         } else if let Some(rest) = sentence.strip_prefix("The cluster stopped ") {
             let providers = rest.split_once(" depends on ").map(|(_, providers)| providers);
             let lacks = |role: &Role, providers: &str| {
@@ -272,6 +293,8 @@ impl StepCheck<'_> {
         }
         let decision = sentence.rsplit(", so ").next()?.trim_end_matches(", a preferred owner");
         are_moves_true(decision, " went", truth, at, self.end)
+            .or_else(|| some(&["was taken offline on", "were taken offline on"], &|role| !role.is_wanted()))
+            .or_else(|| some(&["was brought online on", "were brought online on"], &Role::serves))
             .or_else(|| some(&["now ran twice, on"], &|role| role.serves_on.len() > 1))
             .or_else(|| {
                 some(&["was told to move from", "were told to move from", "began to fail back from"], &Role::serves)

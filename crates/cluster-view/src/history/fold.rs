@@ -30,6 +30,10 @@ pub(super) struct Fold {
     pub(super) states: BTreeMap<Lineage, AgreedState>,
     /// The one that is shown: the newest that has quorum, or had it last.
     pub(super) lineage: Lineage,
+    /// The one that was shown at the last update of the nodes.
+    pub(super) lineage_of_nodes: Lineage,
+    /// Until then the nodes replay their logs, so what changes in the replicated state has happened earlier.
+    pub(super) has_had_quorum: bool,
     pub(super) nodes: BTreeMap<String, NodeTrack>,
     pub(super) roles: BTreeMap<Guid, RoleTrack>,
     pub(super) counts: RoleCounts,
@@ -105,6 +109,7 @@ impl Fold {
             Fact::LastHeard { node } => self.node(node).on_last_heard(),
             Fact::Replicated { version, object } => self.on_replicated(*version, object),
             Fact::Process { node, state } => self.on_process(node, *state),
+            Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
         }
     }
@@ -164,7 +169,8 @@ impl Fold {
             }
         }
         if lineage == self.lineage {
-            changed.into_iter().for_each(|id| self.on_role_record(id, false));
+            let is_old = !self.has_had_quorum;
+            changed.into_iter().for_each(|id| self.on_role_record(id, is_old));
         }
         if self.states.len() > MAX_LINEAGES
             && let Some(oldest) = self.states.keys().copied().find(|other| *other != self.lineage)

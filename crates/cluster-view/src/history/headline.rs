@@ -9,7 +9,7 @@ use super::nodes::{Evidence, NodeTrack, Votes};
 use super::output::{Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus};
 use super::roles::RoleTrack;
 use super::sentences::{describe_length, describe_missing_votes};
-use super::text::{CutTense, list, node, nodes, plural, role, roles, text};
+use super::text::{CutTense, format_duration, list, node, nodes, plural, role, roles, text};
 
 /// A headline without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,10 +103,8 @@ impl Fold {
         sentences.extend(self.describe_unknown_nodes());
         sentences.push(self.describe_counts());
         sentences.extend(describe_spare_votes(votes));
-        if let Some((name, outage)) =
-            self.counts.last_outage.as_ref().filter(|_| length.is_none() && self.counts.with_outage.is_empty())
-        {
-            sentences.push(text!("Last outage: *{}, {}*.", role(name), describe_length(outage)));
+        if length.is_none() && self.counts.with_outage.is_empty() {
+            sentences.extend(self.describe_last_interruption());
         }
         HeadlineContent::new(severity, title, sentences)
     }
@@ -345,6 +343,14 @@ impl Fold {
                 text!("The longest outage was *{}*.", describe_length(longest)),
             ),
         })
+    }
+
+    fn describe_last_interruption(&self) -> Option<Text> {
+        if let Some((name, ms)) = &self.counts.last_offline {
+            return Some(text!("*{} was offline for {}*.", role(name), format_duration(*ms)));
+        }
+        let (name, outage) = self.counts.last_outage.as_ref()?;
+        Some(text!("Last outage: *{}, {}*.", role(name), describe_length(outage)))
     }
 
     fn describe_counts(&self) -> Text {

@@ -32,6 +32,8 @@ pub(super) struct Incidents {
     pub(super) of_cuts: Option<u64>,
     /// That in which quorum was last forced.
     pub(super) of_forcing: Option<u64>,
+    /// The time and the incident of the last action, if that was a repair.
+    last_repair: Option<(u64, u64)>,
 }
 
 /// An incident before it is put into words.
@@ -67,10 +69,12 @@ pub(super) struct Item {
     /// What ran on a node; the role of a resource.
     pub(super) roles: Vec<String>,
     /// Why a resource failed, or a role or a service stopped; for how long a node was not heard; the fenced node that a role was taken from; the second
-    /// node of a role that runs twice.
+    /// node of a role that runs twice; for how long a role was offline.
     pub(super) detail: String,
     /// `node` is a preferred owner.
     pub(super) is_preferred: bool,
+    /// `node` is paused.
+    pub(super) is_paused: bool,
     pub(super) why: Vec<String>,
     pub(super) cuts: Option<Box<Cuts>>,
     pub(super) votes: Option<Votes>,
@@ -102,6 +106,8 @@ pub(super) enum StepKind {
     Paused,
     MoveAsked,
     FailingBack,
+    /// An administrator took a role offline that served.
+    OfflineAsked,
     /// A rule of the cluster stopped a role that is wanted online.
     StoppedByPolicy,
     /// A role stopped although no cause is known.
@@ -119,6 +125,8 @@ pub(super) enum StepKind {
     /// A role is started on the node where it was.
     StartedAgain,
     LeftFailed,
+    DrainFailed,
+    Evicted,
     /// A role began to serve on a second node.
     RanTwice,
     Started,
@@ -130,6 +138,9 @@ pub(super) enum StepKind {
     Joined,
     QuorumBack,
     Back,
+    /// A role serves again after [`StepKind::OfflineAsked`].
+    BroughtOnline,
+    /// A role was taken offline during an outage.
     TakenOffline,
 }
 
@@ -149,15 +160,22 @@ impl StepKind {
             | Self::Paused
             | Self::MoveAsked
             | Self::FailingBack
+            | Self::OfflineAsked
             | Self::StoppedByPolicy
             | Self::Interrupted
             | Self::Forced => IncidentPhase::Cause,
             Self::Isolated | Self::Removed | Self::LeftOut | Self::QuorumLost => IncidentPhase::Detection,
-            Self::WitnessWon | Self::Assigned | Self::StartedAgain | Self::LeftFailed | Self::RanTwice => {
-                IncidentPhase::Decision
-            }
+            Self::WitnessWon
+            | Self::Assigned
+            | Self::StartedAgain
+            | Self::LeftFailed
+            | Self::DrainFailed
+            | Self::Evicted
+            | Self::RanTwice => IncidentPhase::Decision,
             Self::Started | Self::Thawed | Self::Discarded | Self::Resumed | Self::Restored => IncidentPhase::Repair,
-            Self::Joined | Self::QuorumBack | Self::Back | Self::TakenOffline => IncidentPhase::Recovery,
+            Self::Joined | Self::QuorumBack | Self::Back | Self::BroughtOnline | Self::TakenOffline => {
+                IncidentPhase::Recovery
+            }
         }
     }
 
@@ -167,11 +185,12 @@ impl StepKind {
             Self::Killed => IncidentKind::Killed,
             Self::Crashed | Self::Restarted => IncidentKind::Crashed,
             Self::Frozen => IncidentKind::Frozen,
-            Self::Stopped | Self::ShutDown => IncidentKind::Stopped,
+            Self::Stopped | Self::ShutDown | Self::Evicted => IncidentKind::Stopped,
             Self::Silent => IncidentKind::Silent,
             Self::Cut => IncidentKind::Cut,
             Self::Failed => IncidentKind::Failed,
-            Self::Paused => IncidentKind::Paused,
+            Self::Paused | Self::DrainFailed => IncidentKind::Paused,
+            Self::OfflineAsked => IncidentKind::Offline,
             Self::MoveAsked | Self::FailingBack => IncidentKind::Moved,
             Self::StoppedByPolicy => IncidentKind::Policy,
             Self::Forced => IncidentKind::Forced,
@@ -191,6 +210,7 @@ impl StepKind {
             | Self::RanTwice
             | Self::QuorumBack
             | Self::Back
+            | Self::BroughtOnline
             | Self::TakenOffline => IncidentKind::Unknown,
         }
     }
@@ -232,11 +252,22 @@ impl Incidents {
         number
     }
 
+    /// Whether this is the latest incident, its last cause has come just now, and nothing has followed yet.
+    pub(super) fn is_fresh(&self, number: u64, now: u64) -> bool {
+        self.list.back().is_some_and(|draft| {
+            draft.number == number
+                && now <= draft.last_at + SAME_INCIDENT_MS
+                && draft.steps.iter().all(|step| step.kind.phase() == IncidentPhase::Cause)
+        })
+    }
+
     /// Adds a cause, and returns the number of its incident.
     pub(super) fn add_cause(&mut self, now: u64, kind: StepKind, item: Item) -> u64 {
-        let is_move = |kind| matches!(kind, StepKind::MoveAsked | StepKind::FailingBack);
-        let is_alike = |step: &Step| step.kind.phase() == IncidentPhase::Cause && is_move(step.kind) == is_move(kind);
-        let is_fresh = |draft: &&Draft| now <= draft.last_at + SAME_INCIDENT_MS && draft.steps.iter().all(is_alike);
+        // Moves, requests to go offline and faults are kept apart.
+        let class =
+            |kind| (matches!(kind, StepKind::MoveAsked | StepKind::FailingBack), kind == StepKind::OfflineAsked);
+        let is_alike = |step: &Step| class(step.kind) == class(kind);
+        let is_fresh = |draft: &&Draft| self.is_fresh(draft.number, now) && draft.steps.iter().all(is_alike);
         let fresh = self.list.back().filter(is_fresh).map(|draft| draft.number);
         let repair = self.recent_repair(now).filter(|_| kind == StepKind::FailingBack);
         let number = self.of_quorum.or(fresh).or(repair).unwrap_or_else(|| self.begin());
@@ -256,8 +287,17 @@ impl Incidents {
         self.add_cause(now, StepKind::Forced, Item::named(node))
     }
 
-    /// The incident for a repair of the fault of incident `of_fault`: that one while it lasts.
+    /// The incident for a repair of the fault of incident `of_fault`. Repairs that come together are told together, and with the
+    /// outage that they may end.
     pub(super) fn for_repair(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
+        let together = self.last_repair.filter(|(at, _)| now <= at + SAME_INCIDENT_MS).map(|(_, number)| number);
+        let own = of_fault.and_then(|number| self.get(number));
+        let open = own.into_iter().chain(self.list.back()).find(|draft| self.is_open(draft)).map(|draft| draft.number);
+        self.of_quorum.or(together).unwrap_or_else(|| self.for_recovery(now, open))
+    }
+
+    /// The incident for the end of a problem that began with incident `of_fault`: that one while it lasts.
+    pub(super) fn for_recovery(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
         let open = of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
         self.of_quorum.or(open).or_else(|| self.recent_repair(now)).unwrap_or_else(|| self.begin())
     }
@@ -278,6 +318,9 @@ impl Incidents {
 
     /// Adds to an incident, if it is still kept. What is alike, close in time and follows the same action is told in one step.
     pub(super) fn add(&mut self, number: u64, now: u64, kind: StepKind, mut item: Item) {
+        if kind.is_action() {
+            self.last_repair = (kind.phase() == IncidentPhase::Repair).then_some((now, number));
+        }
         let Some(draft) = self.get_mut(number) else { return };
         draft.last_at = now;
         draft.is_quorum_lost |= kind == StepKind::QuorumLost;

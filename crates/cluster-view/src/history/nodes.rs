@@ -33,7 +33,7 @@ pub(super) struct NodeTrack {
     is_leaving: bool,
     /// Its present service has forced quorum.
     is_forced: bool,
-    /// The lineage that it has last forced. Its later services report that they are forced too.
+    /// The lineage that it has last forced. Records that begin anew report that again.
     forced_lineage: Option<Lineage>,
 }
 
@@ -81,6 +81,10 @@ impl Votes {
 impl NodeTrack {
     pub(super) fn status(&self) -> Option<NodeStatus> {
         self.spans.last().copied()
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.member.as_ref().is_some_and(|member| member.is_paused)
     }
 
     pub(super) fn is_up(&self) -> bool {
@@ -137,7 +141,7 @@ impl NodeTrack {
     /// `is_vouched_for`: the nodes that report give no reason to doubt what the replicated state says about this one.
     fn assess(&self, is_vouched_for: bool, lineage: Lineage) -> (NodeStatus, Evidence) {
         let member = self.member.as_ref();
-        let up = if member.is_some_and(|member| member.is_paused) { NodeStatus::Paused } else { NodeStatus::Up };
+        let up = if self.is_paused() { NodeStatus::Paused } else { NodeStatus::Up };
         let is_quarantined = member.is_some_and(|member| member.is_quarantined);
         let joining = if is_quarantined { NodeStatus::Quarantined } else { NodeStatus::Joining };
         let phase = self.phase();
@@ -183,6 +187,16 @@ struct NodeChange {
     before: NodeStatus,
     after: NodeStatus,
     member_before: Option<Member>,
+    /// The replicated state is another or an old one, so its differences have not just happened.
+    is_state_old: bool,
+}
+
+impl NodeChange {
+    /// Whether a flag of the node was set before and is now; `None` if no administrator can have changed it.
+    fn flag(&self, node: &NodeTrack, is_set: impl Fn(&Member) -> bool) -> Option<(bool, bool)> {
+        let (before, after) = self.member_before.as_ref().zip(node.member.as_ref()).filter(|_| !self.is_state_old)?;
+        Some((is_set(before), is_set(after)))
+    }
 }
 
 impl Fold {
@@ -196,6 +210,15 @@ impl Fold {
         node.process = node.process.map(|_| Process::Running);
     }
 
+    pub(super) fn on_node_deleted(&mut self, name: &str) {
+        let node = self.node(name);
+        (node.process, node.coverage, node.report, node.is_leaving) = (None, Coverage::None, None, false);
+        // It was evicted before the history began.
+        if !node.was_member {
+            self.nodes.remove(name);
+        }
+    }
+
     pub(super) fn on_report(&mut self, name: &str, report: &NodeReport) {
         let before = self.node(name).report.replace(report.clone());
         for heard in before.iter().flat_map(|before| before.unheard.difference(&report.unheard)) {
@@ -204,7 +227,7 @@ impl Fold {
     }
 
     pub(super) fn on_process(&mut self, name: &str, process: Process) {
-        let (now, lease_ms) = (self.now, self.membership().map_or(0, |membership| membership.detection_ms));
+        let (now, grace_ms) = (self.now, self.membership().map_or(0, |membership| membership.grace_ms));
         let node = self.node(name);
         let is_started = node.is_ended() || node.process.is_none() && node.coverage == Coverage::None;
         // A lab sees the exit of a node that it has killed, and cannot freeze one that does not run.
@@ -218,8 +241,7 @@ impl Fold {
             self.forget_activities(name, |_| true);
         } else if process == Process::Running && is_thawed {
             // Its last report is from before the freeze, and it takes a moment to make a new one.
-            let is_lease_over =
-                lease_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > lease_ms + lease_ms / 10);
+            let is_lease_over = grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
             if let Some(report) =
                 node.report.as_mut().filter(|report| is_lease_over && report.phase != MembershipPhase::Starting)
             {
@@ -232,6 +254,8 @@ impl Fold {
     pub(super) fn update_nodes(&mut self) {
         let Some(membership) = self.membership().cloned() else { return };
         self.from.get_or_insert(self.now);
+        let is_state_old =
+            std::mem::replace(&mut self.lineage_of_nodes, self.lineage) != self.lineage || !self.has_had_quorum;
         for member in &membership.nodes {
             self.nodes.entry(member.name.clone()).or_default().was_member = true;
         }
@@ -250,25 +274,35 @@ impl Fold {
             let has_new_state = state(&member_before) != state(&node.member);
             node.is_missed &=
                 !(has_new_state && state(&node.member) == Some(MemberState::Up) && member_before.is_some());
+            // Without a lab nobody asks an evicted node any more, or sees it end.
+            if member_before.is_some() && node.member.is_none() && node.process.is_none() {
+                node.on_records_end();
+            }
             let (after, evidence) = node.assess(is_vouched_for, self.lineage);
-            if std::mem::replace(&mut node.evidence, evidence) != evidence || has_new_state {
+            let has_new_pause = member_before.as_ref().is_some_and(|member| member.is_paused) != node.is_paused();
+            if std::mem::replace(&mut node.evidence, evidence) != evidence || has_new_state || has_new_pause {
                 affected.insert(name.clone());
             }
             if let Some(before) = node.status() {
-                changes.push(NodeChange { name: name.clone(), before, after, member_before });
+                changes.push(NodeChange { name: name.clone(), before, after, member_before, is_state_old });
             }
             node.spans.set(self.now, after);
         }
         self.mark_roles_on(&affected);
         changes.iter().for_each(|change| self.add_own_steps(change));
         self.update_quorum(&membership);
-        changes.iter().for_each(|change| self.add_membership_steps(change, &membership));
+        for change in &changes {
+            self.add_membership_steps(change, &membership);
+            self.add_drain_failure(change);
+            self.add_eviction(change);
+        }
     }
 
     // ---- incidents ----
 
     /// The steps for what was done to a node, or what it did by itself.
-    fn add_own_steps(&mut self, NodeChange { name, before, after, member_before }: &NodeChange) {
+    fn add_own_steps(&mut self, change: &NodeChange) {
+        let NodeChange { name, before, after, .. } = change;
         let node = &self.nodes[name];
         let report = node.current_report();
         let is_leaving = report.is_some_and(|report| report.is_leaving);
@@ -280,8 +314,7 @@ impl Fold {
             forced_lineage.is_some() && forced_lineage != node.forced_lineage && !self.nodes.iter().any(is_shared);
         let was_up = matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let is_starting = report.is_some_and(|report| report.phase == MembershipPhase::Starting);
-        let is_paused = |member: &Option<Member>| member.as_ref().map(|member| member.is_paused);
-        let pause = is_paused(member_before).zip(is_paused(&node.member));
+        let pause = change.flag(node, |member| member.is_paused);
         let is_discarded = node.process == Some(Process::Stopped) && !node.is_leaving && self.is_superseded(node);
         let fatal_error = report.and_then(|report| report.fatal_error.clone());
         let is_unexplained = || self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).is_none();
@@ -290,7 +323,7 @@ impl Fold {
             _ if is_leaving && !node.is_leaving && fatal_error.is_some() => Some(StepKind::ShutDown),
             _ if is_leaving && !node.is_leaving => Some(StepKind::Stopped),
             _ if pause == Some((false, true)) => Some(StepKind::Paused),
-            _ if before == after => None,
+            _ if before == after || *before == NodeStatus::Evicted => None,
             (NodeStatus::Down, Some(Process::Killed | Process::ServiceKilled)) => Some(StepKind::Killed),
             (NodeStatus::Down, _) if node.is_leaving || is_discarded => None,
             (NodeStatus::Down, Some(Process::Crashed)) => Some(StepKind::Crashed),
@@ -312,7 +345,10 @@ impl Fold {
         };
         let mut incident = node.incident;
         if let Some(kind) = repair {
-            let number = self.incidents.for_repair(self.now, incident);
+            let lacks_quorum = self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
+            // To force quorum, a node is ended and started again.
+            let of_end = incident.filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
+            let number = of_end.unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
@@ -341,7 +377,7 @@ impl Fold {
 
     /// The steps for how a node and the cluster have lost or found each other.
     fn add_membership_steps(&mut self, change: &NodeChange, membership: &Membership) {
-        let NodeChange { name, before, after, member_before } = change;
+        let NodeChange { name, before, after, member_before, .. } = change;
         let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
         let node = &self.nodes[name];
         let is_leaving = node.is_leaving || node.member.as_ref().is_some_and(|member| member.is_leaving);
@@ -369,11 +405,33 @@ impl Fold {
             // A node whose quorum is forced joins nobody.
             && !(node.is_forced && *before == NodeStatus::Joining)
         {
-            let number = self.incidents.for_repair(self.now, node.incident);
+            let number = self.incidents.for_recovery(self.now, node.incident);
             self.incidents.add(number, self.now, StepKind::Joined, Item::named(name));
         }
         if let Some(node) = self.nodes.get_mut(name).filter(|node| *after == NodeStatus::Up && !node.is_leaving) {
             node.incident = None;
+        }
+    }
+
+    fn add_drain_failure(&mut self, change: &NodeChange) {
+        let (name, node) = (&change.name, &self.nodes[&change.name]);
+        if change.flag(node, |member| member.has_drain_failed) != Some((false, true)) {
+            return;
+        }
+        let Some(number) = node.incident else { return };
+        let item = Item { roles: self.roles_staying_on(name), ..Item::named(name) };
+        self.incidents.add(number, self.now, StepKind::DrainFailed, item);
+    }
+
+    fn add_eviction(&mut self, NodeChange { name, before, after, is_state_old, .. }: &NodeChange) {
+        if *after != NodeStatus::Evicted || before == after || *is_state_old {
+            return;
+        }
+        let Some(node) = self.nodes.get_mut(name) else { return };
+        // A node that is up stops first.
+        match node.incident.filter(|_| node.is_leaving) {
+            Some(number) => self.incidents.add(number, self.now, StepKind::Evicted, Item::named(name)),
+            None => node.incident = Some(self.incidents.add_cause(self.now, StepKind::Evicted, Item::named(name))),
         }
     }
 
@@ -392,6 +450,7 @@ impl Fold {
         if node.member.as_ref().is_some_and(|member| member.is_superseded)
             && node.report.as_ref().is_none_or(|report| report.lineage != self.lineage)
         {
+            let number = self.incidents.of_forcing.unwrap_or(number);
             return self.incidents.add(number, self.now, StepKind::LeftOut, Item::named(name));
         }
         // A node that is heard by some is removed because others do not hear it.
@@ -472,6 +531,7 @@ impl Fold {
         {
             self.incidents.add(number, self.now, StepKind::QuorumBack, Item::default());
         }
+        self.has_had_quorum |= votes.status != QuorumStatus::Lost;
         self.witness.set(self.now, witness);
         self.votes.set(self.now, votes);
     }

@@ -20,13 +20,12 @@ use crate::lookup::node_name;
 const HEARING_INTERVAL: Millis = Millis(50);
 /// The most reasons that are recorded for a decision; there is one for each node.
 const MAX_REASONS: usize = 8;
-/// A node that catches up applies old decisions together with new ones.
-const MAX_DECISION_AGE: Millis = Millis(1_000);
 
 /// Records what one incarnation of a node knows about itself.
 #[derive(Clone, Debug)]
 pub struct NodeObserver {
     node: String,
+    is_forced: bool,
     /// The membership phase, whether it leaves and whether it holds the witness, as last recorded. `None` before the first step.
     status: Option<(MembershipPhase, bool, bool)>,
     fatal_error: Option<String>,
@@ -36,11 +35,13 @@ pub struct NodeObserver {
 }
 
 impl NodeObserver {
-    /// For the node with this name.
+    /// For the node with this name. `is_forced`: this start of its service has forced quorum. Its engine knows only that some
+    /// start has.
     #[must_use]
-    pub fn new(node: &str) -> NodeObserver {
+    pub fn new(node: &str, is_forced: bool) -> NodeObserver {
         NodeObserver {
             node: node.to_owned(),
+            is_forced,
             status: None,
             fatal_error: None,
             unheard: Vec::new(),
@@ -86,7 +87,8 @@ impl NodeObserver {
         let has_listened = now.since(std::mem::replace(&mut self.listened_at, now)) < detection;
         let is_unheard = |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
         let unheard: Vec<NodeId> = state.nodes.keys().copied().filter(is_unheard).collect();
-        if is_same && unheard == self.unheard {
+        // After a freeze its last report is in doubt, so it is repeated.
+        if is_same && has_listened && unheard == self.unheard {
             return;
         }
         for id in unheard.iter().filter(|id| has_listened && !self.unheard.contains(id)) {
@@ -97,7 +99,7 @@ impl NodeObserver {
         let report = NodeReport {
             phase: status.0,
             lineage: config.lineage,
-            is_forced: config.forced,
+            is_forced: self.is_forced,
             is_leaving: status.1,
             fatal_error: self.fatal_error.clone(),
             holds_witness,
@@ -127,10 +129,12 @@ impl StateObserver {
         }
         let before = self.state.replace(engine.snapshot());
         let before = before.as_deref();
-        let version = Version { lineage: engine.config().lineage, index: state.applied };
-        let mut push = |object| records.push(Record { at: at.0, fact: Fact::Replicated { version, object } });
+        let lineage = engine.config().lineage;
+        let mut push = |index, object| {
+            records.push(Record { at: at.0, fact: Fact::Replicated { version: Version { lineage, index }, object } });
+        };
         if before.is_none() {
-            push(Replicated::Roles(state.groups.keys().copied().collect()));
+            push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
         }
         // Another node may have recorded a state in between, which this one has to supersede even if it looks unchanged here.
         let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
@@ -140,37 +144,45 @@ impl StateObserver {
             let membership = membership(state, &self.down_at);
             if has_skipped || self.membership.as_ref() != Some(&membership) {
                 self.membership = Some(membership.clone());
-                push(Replicated::Membership(membership));
+                push(state.applied, Replicated::Membership(membership));
             }
         }
-        let decisions = decisions(effects, state.at);
+        let decisions = decisions(effects);
         for id in changed_groups(before, state) {
             let Some(group) = state.groups.get(&id) else {
                 self.roles.remove(&id);
-                push(Replicated::RoleDeleted(id));
+                push(state.applied, Replicated::RoleDeleted(id));
                 continue;
             };
             let mut role = role(state, group);
             if self.roles.insert(id, role.clone()).as_ref() == Some(&role) && !has_skipped {
                 continue;
             }
+            let mut last_move = None;
             for notice in decisions.get(role.name.as_str()).into_iter().flatten() {
                 role.reasons.extend(notice.reasons.iter().take(MAX_REASONS).cloned());
                 if let Some(Change::MoveStarted(kind)) = notice.change {
-                    role.moving = Some(kind);
+                    last_move = Some((kind, notice.position.map_or(state.applied, |position| position.index)));
                 }
             }
-            push(Replicated::Role(role));
+            // A node that catches up applies moves that are long over. Under their own index they are known to be old.
+            match last_move.filter(|(kind, _)| role.moving != Some(*kind)) {
+                Some((kind, index)) if index < state.applied => {
+                    push(index, Replicated::Role(Role { moving: Some(kind), ..role.clone() }));
+                }
+                Some((kind, _)) => role.moving = Some(kind),
+                None => {}
+            }
+            push(state.applied, Replicated::Role(role));
         }
     }
 }
 
-/// The notices of moves shortly before the cluster time `now`, by the name of their group.
-fn decisions(effects: &[Effect], now: Time) -> BTreeMap<&str, Vec<&Notice>> {
+/// The notices of moves, by the name of their group.
+fn decisions(effects: &[Effect]) -> BTreeMap<&str, Vec<&Notice>> {
     let mut decisions: BTreeMap<&str, Vec<&Notice>> = BTreeMap::new();
     for effect in effects {
         if let Effect::Notice(notice) = effect
-            && now.since(notice.at) <= MAX_DECISION_AGE
             && let Some(Subject::Group(name)) = &notice.subject
             && matches!(notice.change, Some(Change::Owner { .. } | Change::MoveStarted(_)))
         {
@@ -246,6 +258,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         }),
         orphaned_votes: voters.iter().filter(|voter| !is_owned(**voter)).count(),
         detection_ms: state.config.detection_time().0,
+        grace_ms: state.config.heartbeats().grace_timeout().0,
         impaired_networks: networks.filter(is_impaired).map(|network| network.name.clone()).collect(),
     }
 }

@@ -279,7 +279,7 @@ pub struct Incident {
     pub summary: String,
     /// The nodes that the title is about.
     pub nodes: Vec<String>,
-    /// The roles that had an outage.
+    /// The roles that had an outage, or were taken offline.
     pub roles: Vec<String>,
     /// The longest of these so far; null if there was none.
     pub longest_outage_ms: Option<u64>,
@@ -317,7 +317,7 @@ pub enum IncidentKind {
     /// A node's service ended by itself, without leaving the cluster.
     Crashed,
     Frozen,
-    /// A node left the cluster in an orderly way.
+    /// A node left the cluster in an orderly way, or was evicted.
     Stopped,
     /// A node was no longer heard, and nothing tells why.
     Silent,
@@ -328,6 +328,8 @@ pub enum IncidentKind {
     Paused,
     /// A role was moved by an administrator, or back to its preferred owner.
     Moved,
+    /// An administrator took a role offline. That is no outage.
+    Offline,
     /// The cluster stopped a role by one of its rules, such as preemption or a dependency.
     Policy,
     Forced,

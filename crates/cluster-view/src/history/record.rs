@@ -38,6 +38,8 @@ pub enum Fact {
     Replicated { version: Version, object: Replicated },
     /// From a lab or the simulator: the processes of a node.
     Process { node: String, state: Process },
+    /// From a lab: an evicted node was deleted. One that joins under its name is another machine.
+    NodeDeleted { node: String },
     /// From a lab or the simulator: all that is cut now.
     Cuts(Cuts),
 }
@@ -92,6 +94,8 @@ pub struct Membership {
     pub orphaned_votes: usize,
     /// How long a silent node is presumed alive; 0 if that is not known.
     pub detection_ms: u64,
+    /// How long a node keeps its roles running without contact with a majority; 0 if that is not known.
+    pub grace_ms: u64,
     /// The names of the networks that are partitioned or down, or on which an interface has failed, if there are several.
     pub impaired_networks: Vec<String>,
 }

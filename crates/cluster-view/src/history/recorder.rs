@@ -35,13 +35,13 @@ struct Dropped {
 }
 
 impl Recorder {
-    /// For the node with this name.
+    /// For the node with this name. `is_forced`: this start of its service has forced quorum.
     #[must_use]
-    pub fn new(node: &str, incarnation: u64) -> Recorder {
+    pub fn new(node: &str, incarnation: u64, is_forced: bool) -> Recorder {
         Recorder {
             node: node.to_owned(),
             incarnation,
-            own: NodeObserver::new(node),
+            own: NodeObserver::new(node, is_forced),
             replicated: StateObserver::default(),
             dropped: Dropped::default(),
             records: VecDeque::new(),
@@ -101,6 +101,7 @@ impl Dropped {
             | Fact::RecordsEnd { .. }
             | Fact::LastHeard { .. }
             | Fact::Process { .. }
+            | Fact::NodeDeleted { .. }
             | Fact::Cuts(_) => {}
         }
     }
@@ -176,7 +177,7 @@ mod tests {
             Fact::Node { node: "n1".to_owned(), report },
             activity(START, Activity::Online).fact,
         ];
-        let mut recorder = Recorder::new("n1", 1);
+        let mut recorder = Recorder::new("n1", 1, false);
         recorder.append(facts.into_iter().map(|fact| Record { at: START, fact }).collect());
         recorder
     }

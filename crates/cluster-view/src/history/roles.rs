@@ -12,6 +12,7 @@ use super::nodes::{Evidence, NodeTrack};
 use super::output::{NodeStatus, Outage, ResourceLane, RoleLane, RoleSpan, RoleStatus};
 use super::record::{Member, MemberState, Role, RoleResource, StopReason};
 use super::spans::Spans;
+use super::text::format_duration;
 
 /// How many outages of one role are kept.
 const MAX_OUTAGES: usize = 100;
@@ -32,15 +33,27 @@ pub(super) struct RoleTrack {
     is_reassigned: bool,
     /// The incident that is stopping it, or has.
     incident: Option<u64>,
+    /// During an outage: the later incident that has moved it, and tells what becomes of it.
+    later_incident: Option<u64>,
+    /// It was taken offline while it served, and does not serve again yet.
+    offline: Option<OfflineRequest>,
     /// The reasons for a move that has begun.
     reasons: Vec<String>,
     /// The latest that the replicated state has had since the last update.
     stop_reason: Option<StopReason>,
 }
 
+#[derive(Clone, Debug)]
+struct OfflineRequest {
+    incident: u64,
+    /// When the role stopped serving; `None` while it still does.
+    stopped_at: Option<u64>,
+}
+
 #[derive(Clone, Debug, Default)]
 struct ResourceTrack {
     name: String,
+    is_wanted: bool,
     spans: Spans<Placement>,
     /// It has been online as a top-level resource and is still wanted, so the role does not serve without it.
     is_essential: bool,
@@ -68,6 +81,17 @@ pub(super) struct RoleCounts {
     pub(super) with_failed_resource: BTreeSet<Guid>,
     /// The outage that has ended last, with the name of its role.
     pub(super) last_outage: Option<(String, Outage)>,
+    /// A role that has been brought online again since then, and for how many ms it was offline.
+    pub(super) last_offline: Option<(String, u64)>,
+}
+
+impl RoleCounts {
+    fn rename_role(&mut self, old: &str, new: &str) {
+        let of_outage = self.last_outage.iter_mut().map(|(name, _)| name);
+        for name in of_outage.chain(self.last_offline.iter_mut().map(|(name, _)| name)).filter(|name| *name == old) {
+            new.clone_into(name);
+        }
+    }
 }
 
 impl RoleTrack {
@@ -81,6 +105,16 @@ impl RoleTrack {
 
     fn open_outage(&self) -> Option<&Outage> {
         self.outages.back().filter(|outage| outage.to.is_none())
+    }
+
+    /// The incident that tells what happens to it at present.
+    fn current_incident(&self) -> Option<u64> {
+        self.later_incident.or(self.open_outage().map(|outage| outage.incident)).or(self.incident)
+    }
+
+    /// Whether it should serve.
+    fn is_wanted(&self, role: &Role) -> bool {
+        role.resources.iter().any(|resource| resource.is_wanted && self.counts(resource))
     }
 
     pub(super) fn lane(&self, id: Guid, now: u64) -> Option<RoleLane> {
@@ -118,7 +152,7 @@ impl RoleTrack {
     }
 
     /// What the role does on a node where its resources do this; `None`: it neither serves nor starts there.
-    fn status_on(&self, role: &Role, node: &str, activities: &[Activity]) -> Option<RoleStatus> {
+    fn status_on(&self, role: &Role, node: &str, activities: &[Activity], is_paused: bool) -> Option<RoleStatus> {
         let all = || role.resources.iter().zip(activities.iter().copied());
         let counted = || all().filter(|(resource, _)| self.counts(resource));
         let is_up = |activity| matches!(activity, Activity::Online | Activity::Stopping);
@@ -130,8 +164,9 @@ impl RoleTrack {
                 () => RoleStatus::Partial,
             });
         }
-        // Between one resource's Online and the next one's, the nodes have to agree.
+        // Between one resource's Online and the next one's, the nodes have to agree. A paused node starts only the witness.
         let goes_on = self.status() == Some(RoleStatus::Starting)
+            && !is_paused
             && self.node().is_some_and(|last| last == node)
             && activities.contains(&Activity::Online)
             && !activities.contains(&Activity::Stopping)
@@ -159,6 +194,7 @@ struct RoleActivity {
     nodes: Vec<(String, Vec<Activity>)>,
     /// A node on which they may run unseen.
     unseen_on: Option<String>,
+    is_owner_paused: bool,
 }
 
 impl RoleActivity {
@@ -274,9 +310,15 @@ impl Fold {
         names
     }
 
-    /// Takes in the role as the replicated state now has it. `is_new_lineage`: that is another state than before, which may be
-    /// old, so the differences have not just happened.
-    pub(super) fn on_role_record(&mut self, id: Guid, is_new_lineage: bool) {
+    /// Those of them that are not about to leave it.
+    pub(super) fn roles_staying_on(&self, node: &str) -> Vec<String> {
+        let is_moving = |name: &String| self.roles.values().any(|track| track.name == *name && track.moving.is_some());
+        self.roles_serving_on(node).into_iter().filter(|name| !is_moving(name)).collect()
+    }
+
+    /// Takes in the role as the replicated state now has it. `is_state_old`: that state is being replayed or is of another lineage,
+    /// so the differences have not just happened.
+    pub(super) fn on_role_record(&mut self, id: Guid, is_state_old: bool) {
         self.dirty_roles.insert(id);
         let role = self.agreed_role(id).cloned();
         if let Some(track) = self.roles.get_mut(&id) {
@@ -292,14 +334,17 @@ impl Fold {
         let Some(role) = role else { return };
         let track = self.roles.entry(id).or_default();
         if track.name != role.name {
-            self.incidents.rename_role(&std::mem::replace(&mut track.name, role.name.clone()), &role.name);
+            let old = std::mem::replace(&mut track.name, role.name.clone());
+            self.incidents.rename_role(&old, &role.name);
+            self.counts.rename_role(&old, &role.name);
         }
-        let mut failures = Vec::new();
+        let (mut failures, mut has_offline_request) = (Vec::new(), false);
         for resource in &role.resources {
             self.role_of.insert(resource.id, id);
             let known = track.resources.entry(resource.id).or_default();
             known.name.clone_from(&resource.name);
             known.is_essential &= resource.is_wanted;
+            has_offline_request |= std::mem::replace(&mut known.is_wanted, resource.is_wanted) && !resource.is_wanted;
             if !std::mem::replace(&mut known.has_failure, resource.failure.is_some()) {
                 failures.extend(resource.failure.as_ref().map(|failure| (resource.id, failure)));
             }
@@ -308,7 +353,7 @@ impl Fold {
         let owner = std::mem::replace(&mut track.owner, role.owner.clone());
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
         let Some(owner) = owner.filter(|_| track.status().is_some()) else { return };
-        if is_new_lineage {
+        if is_state_old {
             let new_owner = role.owner.as_ref().filter(|new| **new != owner).and_then(|new| self.nodes.get(new));
             if new_owner.and_then(NodeTrack::quorate_lineage) == Some(self.lineage) {
                 self.on_owner_changed(&role, &owner);
@@ -316,6 +361,9 @@ impl Fold {
             return;
         }
         failures.into_iter().for_each(|(resource, failure)| self.add_failure(id, resource, &owner, failure));
+        if has_offline_request {
+            self.on_offline_request(&role);
+        }
         if let Some(kind) = role.moving.filter(|_| is_new_move) {
             self.on_move_started(&role, kind, &owner);
         }
@@ -343,10 +391,21 @@ impl Fold {
             ..Item::named(&failed.name)
         };
         let of_node = self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        match track.open_outage().map(|outage| outage.incident).or(track.incident).or(of_node) {
+        match track.current_incident().or(of_node) {
             Some(number) => self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item),
             None => track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item)),
         }
+    }
+
+    /// A resource is no longer wanted online, and may have been the last one.
+    fn on_offline_request(&mut self, role: &Role) {
+        let Some(track) = self.roles.get_mut(&role.id) else { return };
+        if track.offline.is_some() || track.is_wanted(role) || !track.status().is_some_and(RoleStatus::is_serving) {
+            return;
+        }
+        let item = Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
+        let incident = self.incidents.add_cause(self.now, StepKind::OfflineAsked, item);
+        track.offline = Some(OfflineRequest { incident, stopped_at: None });
     }
 
     fn on_move_started(&mut self, role: &Role, kind: MoveKind, from: &str) {
@@ -369,25 +428,25 @@ impl Fold {
         let Some(track) = self.roles.get_mut(&role.id) else { return };
         let mut why = std::mem::take(&mut track.reasons);
         why.extend(role.reasons.iter().filter(|reason| !why.contains(reason)).cloned().collect::<Vec<_>>());
-        let Some(number) = track.open_outage().map(|outage| outage.incident).or(track.incident) else { return };
+        let Some(number) = track.current_incident() else { return };
         track.is_reassigned = true;
         let item = Item {
             node: role.owner.clone().unwrap_or_default(),
             is_preferred: role.is_owner_preferred,
+            is_paused: role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused),
             why,
             ..Item::named(&role.name)
         };
+        // A role that was away already may be moved because of a later fault or drain.
+        let of_node =
+            self.nodes.get(from).filter(|node| node.is_unhealthy() || node.is_paused()).and_then(|node| node.incident);
+        let later = of_node.filter(|later| *later > number && track.open_outage().is_some());
+        track.later_incident = later.or(track.later_incident);
         let is_fenced =
             |member: &Member| member.name == from && member.state == MemberState::Fenced && !member.is_superseded;
         let is_fenced = self.membership().is_some_and(|membership| membership.nodes.iter().any(is_fenced));
         let detail = if is_fenced { from.to_owned() } else { String::new() };
-        let item = Item { detail, ..item };
-        // A role that was away already is moved because of a later fault.
-        let of_node = self.nodes.get(from).filter(|_| is_fenced).and_then(|node| node.incident);
-        if let Some(later) = of_node.filter(|later| *later > number) {
-            self.incidents.add(later, self.now, StepKind::Assigned, item.clone());
-        }
-        self.incidents.add(number, self.now, StepKind::Assigned, item);
+        self.incidents.add(later.unwrap_or(number), self.now, StepKind::Assigned, Item { detail, ..item });
     }
 
     fn observe(&self, role: &Role) -> RoleActivity {
@@ -396,7 +455,9 @@ impl Fold {
             role.resources.iter().filter_map(|resource| self.activities.get(&resource.id)).flat_map(BTreeMap::keys);
         let others: BTreeSet<&String> = reporters.filter(|node| role.owner.as_ref() != Some(node)).collect();
         let is_agreed_active = role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
-        let mut observed = RoleActivity::default();
+        let is_owner_paused =
+            role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused);
+        let mut observed = RoleActivity { is_owner_paused, ..RoleActivity::default() };
         for name in role.owner.iter().chain(others) {
             let Some(node) = self.nodes.get(name) else { continue };
             let was_reported = role.resources.iter().any(|resource| reported(resource, name).is_some());
@@ -445,11 +506,15 @@ impl Fold {
                 (&placement.node, placement.also_on.first(), self.incidents.of_forcing)
                 && before.also_on.is_empty()
             {
+                // It may begin only when one of the two is thawed or started.
+                let of_nodes = [node, other].into_iter().filter_map(|name| self.nodes.get(name)?.incident);
+                let number = of_nodes.fold(number, u64::max);
                 let item = Item { node: node.clone(), detail: other.clone(), ..Item::named(&track.name) };
                 self.incidents.add(number, self.now, StepKind::RanTwice, item);
             }
             track.changed_at = self.now;
         }
+        self.follow_offline_request(id, &mut track, &placement);
         track.stop_reason = stop_reason;
         let is_settled = matches!(placement.status, RoleStatus::Online | RoleStatus::Partial) && track.moving.is_none();
         if is_settled && track.resources.values().all(|resource| !resource.is_failure_told)
@@ -466,6 +531,30 @@ impl Fold {
         self.roles.insert(id, track);
     }
 
+    /// Notes when a role that was taken offline stops serving, and tells when it serves again.
+    fn follow_offline_request(&mut self, id: Guid, track: &mut RoleTrack, placement: &Placement) {
+        if !placement.status.is_serving() {
+            if let Some(request) = &mut track.offline {
+                request.stopped_at.get_or_insert(self.now);
+            }
+            return;
+        }
+        // It may be wanted again, and have to stop first.
+        let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
+        let is_over = is_wanted && placement.status != RoleStatus::Stopping;
+        let Some(OfflineRequest { incident, stopped_at: Some(at) }) = track.offline.take_if(|_| is_over) else {
+            return;
+        };
+        let (node, detail) = (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
+        self.incidents.add(
+            incident,
+            self.now,
+            StepKind::BroughtOnline,
+            Item { node, detail, ..Item::named(&track.name) },
+        );
+        self.counts.last_offline = Some((track.name.clone(), self.now - at));
+    }
+
     /// Begins, continues or ends an outage.
     fn follow_outage(&mut self, track: &mut RoleTrack, before: &Placement, after: &Placement) {
         let is_out =
@@ -478,7 +567,7 @@ impl Fold {
             track.incident = track.incident.or(of_node);
         }
         if before.status.is_serving() && is_out {
-            let known = of_node.max(track.incident);
+            let known = of_node.max(track.incident).or(track.offline.take().map(|request| request.incident));
             let incident = known.unwrap_or_else(|| self.find_cause(track, &from_node, before.status));
             self.incidents.begin_outage(incident, &track.name, self.now);
             if track.outages.len() == MAX_OUTAGES {
@@ -501,18 +590,19 @@ impl Fold {
             }
             return;
         };
+        let number = track.later_incident.unwrap_or(outage.incident);
         if is_out {
             outage.is_exact &= after.status != RoleStatus::Unknown;
             track.is_outage_certain |= after.status != RoleStatus::Unknown;
             if after.status == RoleStatus::Failed {
-                self.incidents.add(outage.incident, self.now, StepKind::LeftFailed, item);
+                self.incidents.add(number, self.now, StepKind::LeftFailed, item);
             } else if after.status == RoleStatus::Starting && !std::mem::take(&mut track.is_reassigned) {
-                self.incidents.add(outage.incident, self.now, StepKind::StartedAgain, item);
+                self.incidents.add(number, self.now, StepKind::StartedAgain, item);
             }
             return;
         }
         (outage.to, outage.to_node) = (Some(self.now), after.node.clone().filter(|_| after.status.is_serving()));
-        (track.incident, track.is_reassigned) = (None, false);
+        (track.incident, track.later_incident, track.is_reassigned) = (None, None, false);
         let may_have_served = !track.is_outage_certain && outage.to_node.as_ref() == Some(&outage.from_node);
         if outage.from == self.now || may_have_served {
             self.incidents.cancel_outage(outage.incident, &track.name);
@@ -521,8 +611,11 @@ impl Fold {
         }
         self.incidents.end_outage(&track.name, outage);
         let kind = if after.status.is_serving() { StepKind::Back } else { StepKind::TakenOffline };
-        self.incidents.add(outage.incident, self.now, kind, Item { outage: Some(outage.clone()), ..item });
-        self.counts.last_outage = Some((track.name.clone(), outage.clone()));
+        let item = Item { outage: Some(outage.clone()), ..item };
+        for number in BTreeSet::from([outage.incident, number]) {
+            self.incidents.add(number, self.now, kind, item.clone());
+        }
+        (self.counts.last_outage, self.counts.last_offline) = (Some((track.name.clone(), outage.clone())), None);
     }
 
     /// The incident for an outage that begins although neither the role nor its node is in one. `before`: the role's last status.
@@ -569,10 +662,10 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
         known.is_failure_told &= !is_starting_anew && resource.is_wanted;
         known.spans.set(now, placement);
     }
-    let is_wanted = role.resources.iter().any(|resource| resource.is_wanted && track.counts(resource));
+    let is_wanted = track.is_wanted(role);
     let is_owner_unknown = role.owner.is_none() && is_wanted;
     let idle = if is_owner_unknown { RoleStatus::Unknown } else { idle_status(is_wanted, role.resources.iter()) };
-    observed.place(role, idle, |node, activities| track.status_on(role, node, activities))
+    observed.place(role, idle, |node, activities| track.status_on(role, node, activities, observed.is_owner_paused))
 }
 
 fn set_member(set: &mut BTreeSet<Guid>, id: Guid, is_member: bool) {

@@ -35,6 +35,8 @@ impl Draft {
         let lengths =
             self.ended.values().map(|outage| outage.length(now)).chain(self.away.values().map(|from| now - from));
         let causes = self.steps.iter().filter(|step| step.kind.phase() == IncidentPhase::Cause);
+        let taken_offline = self.items(StepKind::OfflineAsked).map(|item| &item.name);
+        let affected: BTreeSet<&String> = self.away.keys().chain(self.ended.keys()).chain(taken_offline).collect();
         Some(Incident {
             number: self.number,
             from: first.at,
@@ -43,7 +45,7 @@ impl Draft {
             title: title.capitalized().to_string(),
             summary: self.summary(if is_move { &[] } else { &moves }),
             nodes: leading.iter().flat_map(Step::nodes).collect::<BTreeSet<_>>().into_iter().collect(),
-            roles: self.away.keys().chain(self.ended.keys()).cloned().collect::<BTreeSet<_>>().into_iter().collect(),
+            roles: affected.into_iter().cloned().collect(),
             longest_outage_ms: lengths.max(),
             is_quorum_lost: self.is_quorum_lost,
             causes: causes.map(Step::cause).collect(),
@@ -51,10 +53,14 @@ impl Draft {
         })
     }
 
+    /// The objects of all steps of one kind.
+    fn items(&self, kind: StepKind) -> impl Iterator<Item = &Item> {
+        self.steps.iter().filter(move |step| step.kind == kind).flat_map(|step| &step.items)
+    }
+
     /// The roles that were given to another node, each with the last such node, unless it ran there before.
     fn moves(&self) -> Vec<&Item> {
-        let assigned = self.steps.iter().filter(|step| step.kind == StepKind::Assigned).flat_map(|step| &step.items);
-        let last: BTreeMap<&String, &Item> = assigned.map(|item| (&item.name, item)).collect();
+        let last: BTreeMap<&String, &Item> = self.items(StepKind::Assigned).map(|item| (&item.name, item)).collect();
         let is_back_home =
             |item: &&Item| self.ended.get(&item.name).is_some_and(|outage| outage.from_node == item.node);
         last.into_values().filter(|item| !is_back_home(item)).collect()
@@ -64,10 +70,17 @@ impl Draft {
         let has = |kind| self.steps.iter().skip(1).any(|step| step.kind == kind);
         let moved: BTreeSet<&String> = self.moves().into_iter().map(|item| &item.name).collect();
         let is_restarted = |(name, outage): &(&String, &Outage)| {
-            outage.to_node.is_some() && !moved.contains(name) && !self.away.contains_key(*name)
+            outage.to_node.as_ref() == Some(&outage.from_node)
+                && !moved.contains(name)
+                && !self.away.contains_key(*name)
         };
         let restarted: Vec<&String> = self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
+        let is_waiting = |item: &&&Item| item.is_paused && self.away.contains_key(&item.name);
+        let waiting: Vec<&String> = moves.iter().filter(is_waiting).map(|item| &item.name).collect();
+        let clause_of = |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
+            clause_of(StepKind::DrainFailed),
+            clause_of(StepKind::Evicted),
             self.is_quorum_lost.then(|| text!("quorum was lost")),
             has(StepKind::Forced).then(|| text!("quorum was forced")),
             self.steps
@@ -75,6 +88,7 @@ impl Draft {
                 .find(|step| step.kind == StepKind::RanTwice)
                 .map(|step| text!("{} ran twice", step.subject())),
             (!moves.is_empty()).then(|| describe_moves(moves, "moved")),
+            (!waiting.is_empty()).then(|| text!("{} cannot start on a paused node", roles(&waiting))),
             (!restarted.is_empty())
                 .then(|| text!("{} {} started again", roles(&restarted), plural(restarted.len(), "was", "were"))),
         ];
@@ -147,7 +161,9 @@ impl Step {
         use StepKind::{Assigned, Back, FailingBack, Interrupted, LeftFailed, MoveAsked, StartedAgain, TakenOffline};
         match self.kind {
             StepKind::Failed => NamedKind::Resource,
-            StepKind::RanTwice | StepKind::StoppedByPolicy => NamedKind::Role,
+            StepKind::RanTwice | StepKind::StoppedByPolicy | StepKind::OfflineAsked | StepKind::BroughtOnline => {
+                NamedKind::Role
+            }
             MoveAsked | FailingBack | Interrupted | Assigned | StartedAgain | LeftFailed | Back | TakenOffline => {
                 NamedKind::Role
             }
@@ -219,6 +235,10 @@ impl Step {
             StepKind::Paused => text!("{} {} paused", subject, was),
             StepKind::MoveAsked => text!("{} {} told to move", subject, was),
             StepKind::FailingBack => text!("{} began to fail back", subject),
+            StepKind::OfflineAsked => text!("{} {} taken offline", subject, was),
+            StepKind::BroughtOnline => text!("{} {} brought online", subject, was),
+            StepKind::DrainFailed => text!("{} could not be drained", subject),
+            StepKind::Evicted => text!("{} {} evicted", subject, was),
             StepKind::StoppedByPolicy => text!("the cluster stopped {}", subject),
             StepKind::Interrupted => text!("{} stopped", subject),
             StepKind::Forced => text!("quorum was forced on {}", subject),
@@ -278,7 +298,10 @@ impl Step {
             StepKind::Joined => about("joined"),
             StepKind::QuorumBack => "quorum back".to_owned(),
             StepKind::Back => format!("{} is back", self.items[0].name),
-            StepKind::TakenOffline => about("offline"),
+            StepKind::OfflineAsked | StepKind::TakenOffline => about("offline"),
+            StepKind::BroughtOnline => about("online"),
+            StepKind::DrainFailed => "drain failed".to_owned(),
+            StepKind::Evicted => about("evicted"),
         }
     }
 
@@ -347,7 +370,18 @@ impl Step {
                 [text!("*{}.*", clause)].into_iter().chain(first.votes.as_ref().map(describe_missing_votes)).collect()
             }
             StepKind::WitnessWon => vec![text!("*{}* by arbitration.", clause)],
-            StepKind::Assigned => vec![self.describe_assignment(clause)],
+            StepKind::Assigned => {
+                [self.describe_assignment(clause)].into_iter().chain(self.describe_pauses()).collect()
+            }
+            StepKind::OfflineAsked => vec![text!("*{}* on {}.", clause, places())],
+            StepKind::BroughtOnline => {
+                let length = is_alike.then(|| text!("{} had been offline for {}.", they, first.detail.as_str()));
+                [text!("*{}* on {}.", clause, places())].into_iter().chain(length).collect()
+            }
+            StepKind::DrainFailed => {
+                let stayed = (!self.roles().is_empty()).then(|| text!("{} stayed there.", roles(self.roles())));
+                [text!("*{}.*", clause)].into_iter().chain(stayed).collect()
+            }
             StepKind::StartedAgain => vec![text!("*{}*, on {}.", clause, places())],
             StepKind::LeftFailed => {
                 vec![text!("*{}* on {}: the policy allows no further attempt for now.", clause, places())]
@@ -359,6 +393,7 @@ impl Step {
             StepKind::Back => self.describe_recovery(),
             StepKind::Cut
             | StepKind::Isolated
+            | StepKind::Evicted
             | StepKind::Started
             | StepKind::Thawed
             | StepKind::Discarded
@@ -377,6 +412,13 @@ impl Step {
         }
         let fenced: BTreeSet<&String> = self.items.iter().map(|item| &item.detail).collect();
         text!("By now nothing could run on {} any more, so *{}*{}.", nodes(fenced), clause, preference)
+    }
+
+    /// For roles that were given to paused nodes, why they do not start.
+    fn describe_pauses(&self) -> Option<Text> {
+        let paused: BTreeSet<&String> =
+            self.items.iter().filter(|item| item.is_paused).map(|item| &item.node).collect();
+        (!paused.is_empty()).then(|| text!("No role starts on {} during the pause.", nodes(&paused)))
     }
 
     fn describe_recovery(&self) -> Vec<Text> {

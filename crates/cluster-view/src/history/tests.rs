@@ -7,7 +7,7 @@ use cluster_engine::Lineage;
 
 use super::{
     Activity, Fact, History, HistoryBuilder, Member, MemberState, Membership, MembershipPhase, NodeRecords, NodeReport,
-    Process, Record, RecordCursor, Replicated, Role, RoleResource, RoleStatus, Version,
+    NodeStatus, Process, QuorumStatus, Record, RecordCursor, Replicated, Role, RoleResource, RoleStatus, Version,
 };
 
 const START: u64 = 1_000_000;
@@ -87,7 +87,8 @@ fn membership(index: u64, of_n1: MemberState) -> Fact {
         let state = if name == "n1" { of_n1 } else { MemberState::Up };
         Member { name: name.to_owned(), state, has_vote: true, ..Member::default() }
     };
-    let membership = Membership { nodes: NODES.map(member).into(), detection_ms: 1_000, ..Membership::default() };
+    let membership =
+        Membership { nodes: NODES.map(member).into(), detection_ms: 1_000, grace_ms: 1_150, ..Membership::default() };
     replicated(index, Replicated::Membership(membership))
 }
 
@@ -228,4 +229,64 @@ fn thawed_node_has_no_lease_from_before_its_freeze() {
     let history = lab.history();
     assert_eq!(steps(&history).last().map(String::as_str), Some("n1 was thawed."), "{:#?}", steps(&history));
     assert_eq!(history.roles[0].outages.len(), 1);
+}
+
+#[test]
+fn node_that_is_thawed_within_its_grace_still_runs_its_roles() {
+    let mut lab = Lab::new();
+    lab.answer("n1", 1, 1_000, Vec::new());
+    lab.process(1_000, "n1", Process::Frozen);
+    lab.process(2_120, "n1", Process::Running);
+    lab.answer(
+        "n1",
+        1,
+        3_000,
+        vec![(2_121, report("n1", MembershipPhase::InGrace, &[])), (2_130, report("n1", MembershipPhase::Member, &[]))],
+    );
+    assert_eq!(lab.history().roles[0].spans.last().map(|span| span.state), Some(RoleStatus::Online));
+}
+
+/// The membership in which n1 has this state, or is evicted.
+fn membership_after_eviction(index: u64, of_n1: Option<MemberState>) -> Fact {
+    let mut fact = membership(index, of_n1.unwrap_or_default());
+    if let Fact::Replicated { object: Replicated::Membership(membership), .. } = &mut fact {
+        membership.nodes.retain(|member| member.name != "n1" || of_n1.is_some());
+    }
+    fact
+}
+
+#[test]
+fn node_that_joins_under_the_name_of_a_deleted_one_has_not_died() {
+    let mut lab = Lab::new();
+    lab.answer("n1", 1, 1_000, Vec::new());
+    lab.process(1_000, "n1", Process::Killed);
+    lab.remove_n1(900, 3_000);
+    lab.answer("n2", 1, 5_000, vec![(5_000, membership_after_eviction(3, None))]);
+    lab.0.add(Record { at: START + 6_000, fact: Fact::NodeDeleted { node: "n1".to_owned() } });
+    let joining = (9_000, membership_after_eviction(4, Some(MemberState::Joining)));
+    lab.answer("n2", 1, 10_000, vec![joining, (9_500, membership(5, MemberState::Up))]);
+    let own = vec![
+        (9_200, Fact::RecordsBegin { node: "n1".to_owned() }),
+        (9_500, report("n1", MembershipPhase::Member, &[])),
+    ];
+    lab.answer("n1", 2, 10_000, own);
+    let history = lab.history();
+    assert_eq!(steps(&history)[2..], ["n1 was evicted.", "n1 joined again."], "{:#?}", steps(&history));
+    let states: Vec<NodeStatus> = history.nodes[0].spans.iter().map(|span| span.state).collect();
+    assert_eq!(states[2..], [NodeStatus::Evicted, NodeStatus::Joining, NodeStatus::Up], "{states:?}");
+}
+
+#[test]
+fn last_report_of_an_evicted_node_keeps_no_quorum() {
+    let mut builder = HistoryBuilder::default();
+    let mut add = |at, fact| builder.add(Record { at: START + at, fact });
+    for node in NODES {
+        add(0, Fact::RecordsBegin { node: node.to_owned() });
+        add(0, report(node, MembershipPhase::Member, &[]));
+    }
+    add(0, membership(1, MemberState::Up));
+    add(1_000, membership_after_eviction(2, None));
+    add(5_000, report("n2", MembershipPhase::NoQuorum, &["n3"]));
+    add(5_000, report("n3", MembershipPhase::NoQuorum, &["n2"]));
+    assert_eq!(builder.history(START + 9_000).quorum.last().map(|span| span.state), Some(QuorumStatus::Lost));
 }
