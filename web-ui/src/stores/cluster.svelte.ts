@@ -271,10 +271,10 @@ function noNodeRuns(lab: Lab | null): boolean {
   return lab !== null && lab.Nodes.length > 0 && lab.Nodes.every((node) => node.Process !== 'running');
 }
 
-/** All nodes sorted by name, including lab nodes that are not cluster members. */
+/** All nodes sorted by name, including lab nodes that have not joined yet. An evicted one may still have a process. */
 function withLabNodes(nodes: ClusterNode[], lab: Lab | null): ClusterNode[] {
-  const memberNames = new Set(nodes.map((node) => node.Name));
-  const labOnly = (lab?.Nodes ?? []).filter((node) => !memberNames.has(node.Name));
+  const known = new Set([...nodes.map((node) => node.Name), ...(lab?.EvictedNodes ?? [])]);
+  const labOnly = (lab?.Nodes ?? []).filter((node) => !known.has(node.Name));
   const all = [
     ...nodes,
     ...labOnly.map((node): ClusterNode => ({ Name: node.Name, State: 'Down', ProcessId: node.ProcessId ?? null })),
