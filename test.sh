@@ -29,7 +29,7 @@ fi
 
 # Debian's package of promtool would also start a Prometheus server, so only the one program is unpacked.
 tools=$PWD/target/tools
-export PATH=$PATH:$tools/usr/bin
+export PATH=$tools/usr/bin:$PATH
 fetch_promtool() {
     mkdir -p "$tools" && cd "$tools" &&
         { apt-get download -qq prometheus || { apt-get update -qq && apt-get download -qq prometheus; }; } &&
@@ -37,17 +37,18 @@ fetch_promtool() {
 }
 command -v promtool >/dev/null || (fetch_promtool) || echo "The test of /metrics needs promtool, which is part of Prometheus." >&2
 
-# from_conda_forge PROGRAM PACKAGE: what Debian lacks gets a folder of its own, and only that program goes on the PATH.
+# from_conda_forge PROGRAM PACKAGE [VERSION PATTERN]: a program that is missing or too old gets a folder of its own, and only
+# that program goes on the PATH.
 from_conda_forge() {
-    command -v "$1" >/dev/null && return
+    [[ $("$1" --version 2>/dev/null) =~ ${3-.} ]] && return
     command -v micromamba >/dev/null &&
         micromamba create --quiet --yes --prefix "$tools/conda/$1" --channel conda-forge "$2" >/dev/null &&
         mkdir -p "$tools/usr/bin" &&
         printf '#!/bin/sh\nexec "%s" "$@"\n' "$tools/conda/$1/bin/$1" >"$tools/usr/bin/$1" && chmod +x "$tools/usr/bin/$1"
 }
-from_conda_forge pwsh 'powershell>=7.6' ||
+from_conda_forge pwsh 'powershell>=7.6' ' (7\.([6-9]|[1-9][0-9])|[89])\.' ||
     echo "The tests of the PowerShell module need pwsh 7.6: install micromamba, or see https://aka.ms/install-powershell" >&2
 from_conda_forge actionlint actionlint || echo "The check of the GitHub workflows needs actionlint." >&2
-{ from_conda_forge mdbook mdbook=0.5 && from_conda_forge lychee lychee=0.23; } || echo "The site needs mdbook 0.5 and lychee." >&2
+{ from_conda_forge mdbook mdbook=0.5 'v0\.5\.' && from_conda_forge lychee lychee=0.23; } || echo "The site needs mdbook 0.5 and lychee." >&2
 
 exec cargo xtask ci "$@"

@@ -1,7 +1,7 @@
 //! The PowerShell modules of `cluster-svc/powershell`. The checks are the scripts of `tests/fixtures/powershell`.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -35,7 +35,14 @@ impl Shell {
         if !is_installed {
             skip_missing_tool("pwsh (conda-forge: powershell)");
         }
-        is_installed.then(|| Shell(TestDir::new()))
+        let shell = is_installed.then(|| Shell(TestDir::new()))?;
+        // The tests share the compiled module, but not the caches of pwsh, which two processes must not write at once.
+        let (shared, cache) = (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), shell.0.path().join("cache"));
+        for folder in [&shared, &cache] {
+            fs::create_dir_all(folder).expect("the folder can be created");
+        }
+        symlink(shared, cache.join("wolfden")).expect("the link can be created");
+        Some(shell)
     }
 
     /// Runs a script that must succeed, after the words of `wrapper`, and returns what it prints.
@@ -53,10 +60,11 @@ impl Shell {
             .env("PSModulePath", artifacts::root().join("cluster-svc/powershell"))
             .env("HOME", self.0.path())
             .env("XDG_STATE_HOME", self.0.state_dir())
-            // The tests share the compiled module.
-            .env("XDG_CACHE_HOME", Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"))
+            .env("XDG_CACHE_HOME", self.0.path().join("cache"))
+            .env("DOTNET_MultiCoreJitNoProfileGather", "1")
             .envs([("TZ", "Asia/Tokyo"), ("NO_COLOR", "1"), ("POWERSHELL_TELEMETRY_OPTOUT", "1")])
             .env_remove("CLUSTER_ENDPOINT")
+            .env_remove("COMPUTERNAME")
             .env_remove("USERDNSDOMAIN")
             .stdin(Stdio::null())
             .output()
@@ -97,6 +105,10 @@ impl Drop for Shell {
     }
 }
 
+fn has_sandbox() -> bool {
+    Command::new(SANDBOX[0]).args(&SANDBOX[1..]).arg("true").status().is_ok_and(|status| status.success())
+}
+
 fn search_path() -> std::ffi::OsString {
     std::env::var_os("PATH").unwrap_or_default()
 }
@@ -117,12 +129,14 @@ fn no_parameter_is_ignored_and_the_page_of_cmdlets_is_current() {
 #[test]
 fn script_does_not_restart_this_computer() {
     let Some(shell) = Shell::new() else { return };
-    if !Command::new(SANDBOX[0]).args(&SANDBOX[1..]).arg("true").status().is_ok_and(|status| status.success()) {
+    if !has_sandbox() {
         return skip_missing_tool("user namespaces");
     }
     let marker = shell.0.path().join("restarted");
-    let decoy = shell.write("bin/shutdown", &format!("#!/bin/sh\ntouch '{}'\n", marker.display()));
-    fs::set_permissions(decoy, fs::Permissions::from_mode(0o755)).expect("the file is ours");
+    for program in ["bin/shutdown", "bin/shutdown.exe", "bin/reboot"] {
+        let stand_in = shell.write(program, &format!("#!/bin/sh\ntouch '{}'\n", marker.display()));
+        fs::set_permissions(stand_in, fs::Permissions::from_mode(0o755)).expect("the file is ours");
+    }
     shell.check(&SANDBOX, "Restart.ps1", &[]);
 }
 
@@ -139,6 +153,17 @@ fn cluster_is_created_grown_restarted_and_removed() {
     let Some(shell) = Shell::new() else { return };
     shell.check(&[], "Lifecycle.ps1", &[]);
     assert_eq!(shell.remaining_processes(), []);
+}
+
+#[test]
+fn cmdlets_administer_nodes_outside_a_lab() {
+    let Some(shell) = Shell::new() else { return };
+    if !has_sandbox() {
+        return skip_missing_tool("user namespaces");
+    }
+    // The nodes have fixed ports, so they get a network of their own. They end with the sandbox.
+    let network = ["unshare", "--net", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];
+    shell.check(&[&SANDBOX[..], &network[..]].concat(), "Machines.ps1", &[]);
 }
 
 #[test]

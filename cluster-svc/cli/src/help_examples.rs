@@ -130,6 +130,9 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "sim study stretch.scenario --vary CrossSiteThreshold=10,20,40 --runs 200 --csv runs.csv --html study.html",
     "sim study stretch.scenario --vary \"loss A B=0..30%:5\" --runs 2000 --shard 3/16 --csv shard-3.csv",
     "sim merge shard-1.csv shard-2.csv --html study.html",
+    "pwsh",
+    "pwsh --node n1 ./Patch-Node.ps1",
+    "pwsh -Command Get-ClusterGroup",
     "completions bash",
     "manual man",
 ];

@@ -16,7 +16,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Simulate, in virtual time and without a cluster", &["scenario", "sim"]),
     ("Configuration", &["properties", "params", "rename", "control", "registry", "export", "apply", "import"]),
     ("Operation", &["start", "stop", "token", "rotate-secret", "witness", "update-functional-level", "repair"]),
-    ("Shell", &["completions", "manual"]),
+    ("Shell", &["pwsh", "completions", "manual"]),
 ];
 
 /// Words that people try for a verb of `cluster lab`, and what to tell them.

@@ -81,6 +81,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// Translates the arguments into the current syntax if they are in that of cluster.exe or use cmdlet switches.
 fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     let arguments = help_sections::expand_help_command(arguments);
+    // What follows belongs to PowerShell.
+    if arguments.first().is_some_and(|word| word == "pwsh") {
+        return Ok(arguments);
+    }
     // Arguments that are not valid Unicode cannot be cluster.exe syntax.
     let texts: Option<Vec<String>> = arguments.iter().map(|a| a.to_str().map(str::to_owned)).collect();
     match texts.and_then(|texts| cluster_exe_syntax::translate(&texts, subcommand_names)) {
@@ -133,6 +137,7 @@ fn run(cluster: Cluster) -> ExitCode {
             let script = commands::completions::script(shell);
             finish(std::io::stdout().write_all(script.as_bytes()).map_err(output_closed), common.json)
         }
+        Command::Pwsh(options) => finish(commands::pwsh::run(&options, common.endpoint.as_deref()), common.json),
         Command::Manual { dir } => {
             let written = clap_mangen::generate_to(help_examples::grammar(), &dir);
             finish(written.with_path(&dir), common.json)
@@ -324,6 +329,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         | Command::Repair(_)
         | Command::Arbitration(_)
         | Command::Scenario(_)
+        | Command::Pwsh(_)
         | Command::Completions { .. }
         | Command::Manual { .. } => Ok(()),
     }

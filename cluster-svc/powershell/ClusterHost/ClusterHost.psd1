@@ -3,7 +3,6 @@
     ModuleVersion     = '0.1.0'
     Author            = 'The Wolfden project'
     Description       = 'What scripts for clusters expect of the Windows around them: root\MSCluster, the event log, the service, a restart'
-    PowerShellVersion = '7.6'
     CmdletsToExport   = @()
     FunctionsToExport = @(
         'Use-ClusterNode', 'Restart-Computer', 'Get-Service', 'Start-Service', 'Stop-Service', 'Restart-Service', 'Get-WindowsFeature',

@@ -6,14 +6,17 @@ Import-Module FailoverClusters -Global
 $Provider = 'Microsoft-Windows-FailoverClustering'
 $Features = 'Failover-Clustering', 'RSAT-Clustering', 'RSAT-Clustering-PowerShell'
 
-# Makes this session look like one on that node. On Linux `sort` and the like are programs, which turn objects into text.
+# .SYNOPSIS
+# Makes this session look like one on that node: sets $env:COMPUTERNAME, and the aliases of Windows such as `sort`.
 function Use-ClusterNode {
     [CmdletBinding()] param([Parameter(Mandatory)] [string] $Name)
     $env:COMPUTERNAME = $Name
+    # On Linux these are programs, which turn objects into text.
     $aliases = @{ sort = 'Sort-Object'; sleep = 'Start-Sleep'; diff = 'Compare-Object'; compare = 'Compare-Object'; tee = 'Tee-Object'; write = 'Write-Output' }
     $aliases.GetEnumerator().ForEach{ Set-Alias $_.Key $_.Value -Scope Global -Force }
 }
 
+# .SYNOPSIS
 # Restarts the Cluster service of a node, and never a computer.
 function Restart-Computer {
     [CmdletBinding(SupportsShouldProcess)]
@@ -34,12 +37,14 @@ function Restart-Computer {
     }
 }
 
-# Without a node: the service runs if it does on any node.
+# .SYNOPSIS
+# Gets the service ClusSvc of a node. Without a node, it runs if it does on any.
 function Get-Service {
     [CmdletBinding()] param([Parameter(Position = 0)] [Alias('ServiceName')] [string[]] $Name = '*', [string] $DisplayName = '*', [string[]] $ComputerName = '.')
-    if (-not $Name.Where{ 'ClusSvc' -like $_ -or 'Cluster Service' -like $_ } -or 'Cluster Service' -notlike $DisplayName) {
-        return Write-Error "The only service is ClusSvc, the Cluster Service." -Category ObjectNotFound -ErrorId NoServiceFoundForGivenName
-    }
+    $known, $unknown = $Name.Where({ 'ClusSvc' -like $_ -or 'Cluster Service' -like $_ }, 'Split')
+    $isFound = $known -and 'Cluster Service' -like $DisplayName
+    if ($unknown -or -not $isFound) { Write-Error 'The only service is ClusSvc, the Cluster Service.' -Category ObjectNotFound -ErrorId NoServiceFoundForGivenName }
+    if (-not $isFound) { return }
     foreach ($computer in $ComputerName) {
         $node = Get-NodeName $computer
         # A lab knows its processes, also while there is no quorum.
@@ -51,23 +56,30 @@ function Get-Service {
     }
 }
 
+# .SYNOPSIS
+# Starts the service ClusSvc of this node, or of one from Get-Service.
 function Start-Service {
     [CmdletBinding()] param([Parameter(Position = 0, Mandatory, ValueFromPipelineByPropertyName)] [string] $Name, [Parameter(ValueFromPipelineByPropertyName, DontShow)] [string] $MachineName = '.')
     process { Get-NodeService $Name $MachineName Stopped | ForEach-Object { $null = Start-ClusterNode $_ -Cluster $_ -Wait 0 } }
 }
 
+# .SYNOPSIS
+# Stops the service ClusSvc of this node, or of one from Get-Service.
 function Stop-Service {
     [CmdletBinding()] param([Parameter(Position = 0, Mandatory, ValueFromPipelineByPropertyName)] [string] $Name, [Parameter(ValueFromPipelineByPropertyName, DontShow)] [string] $MachineName = '.', [switch] $Force)
     begin { Write-Redundant $PSBoundParameters @{ Force = 'no service depends on ClusSvc' } }
     process { Get-NodeService $Name $MachineName Running | ForEach-Object { $null = Stop-ClusterNode $_ -Cluster $_ } }
 }
 
+# .SYNOPSIS
+# Stops and starts the service ClusSvc of this node, or of one from Get-Service.
 function Restart-Service {
     [CmdletBinding()] param([Parameter(Position = 0, Mandatory, ValueFromPipelineByPropertyName)] [string] $Name, [Parameter(ValueFromPipelineByPropertyName, DontShow)] [string] $MachineName = '.', [switch] $Force)
-    process { Stop-Service @PSBoundParameters; Start-Service $Name -MachineName $MachineName }
+    process { Stop-Service $Name -MachineName $MachineName -Force:$Force; Start-Service $Name -MachineName $MachineName }
 }
 
-# Lists only what is installed: the service and the module.
+# .SYNOPSIS
+# Lists the features that are installed: Failover-Clustering and its PowerShell tools.
 function Get-WindowsFeature {
     [CmdletBinding()] param([Parameter(Position = 0)] [string[]] $Name = '*', [string] $ComputerName)
     Write-Redundant $PSBoundParameters @{ ComputerName = 'every node has the same features' }
@@ -76,20 +88,28 @@ function Get-WindowsFeature {
     }
 }
 
+# .SYNOPSIS
+# Reports that Failover-Clustering and its PowerShell tools are installed already, and fails for other features.
 function Install-WindowsFeature {
     [CmdletBinding()] [Alias('Add-WindowsFeature')]
     param([Parameter(Position = 0, Mandatory)] [string[]] $Name, [string] $ComputerName, [switch] $IncludeManagementTools, [switch] $IncludeAllSubFeature, [switch] $Restart)
     if ($other = $Name.Where{ $_ -notin $Features }) { return Write-Error "$($other -join ', ') cannot be installed. There are $($Features -join ', ')." -Category NotInstalled }
-    Write-Warning 'Nothing is installed or restarted: every node has these features already.'
+    Write-Redundant $PSBoundParameters @{
+        ComputerName = 'every node has the same features'; Restart = 'nothing changes'
+        IncludeManagementTools = 'the module is installed'; IncludeAllSubFeature = 'there are no others'
+    }
+    Write-Warning 'Nothing is installed: every node has these features already.'
     [pscustomobject] @{ Success = $true; RestartNeeded = 'No'; ExitCode = 'NoChangeNeeded'; FeatureResult = @() }
 }
 
-# The cluster's events in the log System, the newest first.
+# .SYNOPSIS
+# Gets the cluster's events in the log System, the newest first.
 function Get-WinEvent {
     [CmdletBinding()]
     param([Parameter(Position = 0)] [string[]] $LogName = '*', [string[]] $ProviderName = '*', [hashtable] $FilterHashtable = @{},
         [int] $MaxEvents = [int]::MaxValue, [string] $ComputerName = '.', [switch] $Oldest)
     $filter = @{ LogName = $LogName; ProviderName = $ProviderName }
+    if ($twice = $PSBoundParameters.Keys.Where{ $_ -in $FilterHashtable.Keys }) { throw "Give $twice as a parameter or in -FilterHashtable, not in both." }
     $FilterHashtable.GetEnumerator().ForEach{ $filter[$_.Key] = $_.Value }
     if ($other = $filter.Keys.Where{ $_ -notin 'LogName', 'ProviderName', 'Id', 'Level', 'StartTime', 'EndTime' }) { throw "Events cannot be filtered by $other." }
     if (-not @($filter.LogName).Where{ 'System' -like $_ } -or -not @($filter.ProviderName).Where{ $Provider -like $_ }) {

@@ -76,20 +76,27 @@ $Associations = @(
 # The class and the object from which each instance was made.
 $Origins = [Runtime.CompilerServices.ConditionalWeakTable[object, object]]::new()
 
+# .SYNOPSIS
+# Gets instances of a class of root\MSCluster, or of Win32_Service or Win32_ComputerSystem. Get-CimClass lists the classes.
 function Get-CimInstance {
     [CmdletBinding()] [Alias('gcim')]
     param([Parameter(Position = 0)] [Alias('Class')] [string] $ClassName, [string] $Namespace = 'root\cimv2', [string] $Filter, [string] $Query,
         [Alias('CimSession')] [string[]] $ComputerName = '', [string[]] $Property = '*')
     if ($Query) {
-        if ($ClassName -or $Filter -or $Query -notmatch '(?s)^\s*select\s(.+?)\sfrom\s+(\w+)(?:\s+where\s(.*)|\s*)$') { throw "Invalid query: $Query" }
+        if ($ClassName -or $Filter -or $PSBoundParameters.ContainsKey('Property') -or $Query -notmatch '(?s)^\s*select\s(.+?)\sfrom\s+(\w+)(?:\s+where\s(.*)|\s*)$') { throw "Invalid query: $Query" }
         $Property, $ClassName, $Filter = $Matches[1].Split(',').Trim(), $Matches[2], $Matches[3]
     }
     if ($ClassName -notin (Get-CimClass -Namespace $Namespace).CimClassName) {
         return Write-Error "Invalid class '$ClassName' in $Namespace. There are $(($Classes.Keys | Sort-Object) -join ', ')." -Category MetadataError
     }
-    $condition = ConvertFrom-Wql $Filter
+    $condition, $used = ConvertFrom-Wql $Filter
     foreach ($Cluster in $ComputerName) {
-        foreach ($instance in & $Classes[$ClassName][0] | ConvertTo-Instance $ClassName | Where-Object $condition) {
+        foreach ($instance in & $Classes[$ClassName][0] | ConvertTo-Instance $ClassName) {
+            # A filter on a member that is not there would silently match nothing.
+            if ($other = ($used + $Property).Where{ $_ -ne '*' -and -not $instance.psobject.Properties[$_] }) {
+                return Write-Error "Invalid query: $ClassName has no property $($other -join ', ') here." -Category InvalidArgument
+            }
+            if (-not ($instance | Where-Object $condition)) { continue }
             # As in WMI, what was not asked for is null, but the key.
             if ('*' -notin $Property) { $instance.psobject.Properties.Where{ $_.Name -notin $Property + 'Name' }.ForEach{ $_.Value = $null } }
             $instance
@@ -97,7 +104,8 @@ function Get-CimInstance {
     }
 }
 
-# Its instances also have the methods.
+# .SYNOPSIS
+# Does what Get-CimInstance does. Its instances also have the methods of their class.
 function Get-WmiObject {
     [CmdletBinding()] [Alias('gwmi')]
     param([Parameter(Position = 0)] [Alias('ClassName')] [string] $Class, [string] $Namespace, [string] $Filter, [string] $Query,
@@ -108,18 +116,25 @@ function Get-WmiObject {
         $class, $it = Get-Origin $instance
         foreach ($name in $Methods[$class].Keys) {
             $method = $Methods[$class][$name]
-            $instance.psobject.Methods.Add([psscriptmethod]::new($name, { [pscustomobject] (@{ ReturnValue = 0 } + ((& $method $it @args) ?? @{})) }.GetNewClosure()))
+            $instance.psobject.Methods.Add([psscriptmethod]::new($name, {
+                        if ($args.Count -ge $method.Ast.ParamBlock.Parameters.Count) { throw "$name takes only $($method.Ast.ParamBlock.Parameters.Count - 1) arguments here." }
+                        [pscustomobject] (@{ ReturnValue = 0 } + ((& $method $it @args) ?? @{}))
+                    }.GetNewClosure()))
         }
         $instance
     }
 }
 
+# .SYNOPSIS
+# Lists the classes of root\MSCluster or root\cimv2.
 function Get-CimClass {
     [CmdletBinding()] param([Parameter(Position = 0)] [string] $ClassName = '*', [string] $Namespace = 'root\cimv2')
     $prefix = @{ 'root\MSCluster' = 'MSCluster_*'; 'root\cimv2' = 'Win32_*' }[$Namespace.Replace('/', '\')]
     $Classes.Keys -like $ClassName -like $prefix | Sort-Object | ForEach-Object { [pscustomobject] @{ CimClassName = $_ } }
 }
 
+# .SYNOPSIS
+# Calls a method of a resource, group or node from Get-CimInstance.
 function Invoke-CimMethod {
     [CmdletBinding()]
     param([Parameter(Mandatory, ValueFromPipeline)] $InputObject, [Parameter(Mandatory)] [Alias('Name')] [string] $MethodName, [hashtable] $Arguments = @{})
@@ -132,6 +147,8 @@ function Invoke-CimMethod {
     }
 }
 
+# .SYNOPSIS
+# Gets what an instance owns, belongs to or depends on.
 function Get-CimAssociatedInstance {
     [CmdletBinding()] param([Parameter(Mandatory, ValueFromPipeline)] $InputObject, [string] $Association, [string] $ResultClassName)
     process {
@@ -164,15 +181,18 @@ function Get-Origin($Instance) {
     $Origins.TryGetValue($Instance, [ref] $origin) ? $origin : $(throw 'This is not an instance from Get-CimInstance or Get-WmiObject.')
 }
 
-# The condition of a query as a script block. Only comparisons, NOT, AND, OR and parentheses are translated, so no text of a query is run.
+# The condition of a query as a script block, and the properties that it uses. Only comparisons, NOT, AND, OR and parentheses are
+# translated, so no text of a query is run.
 function ConvertFrom-Wql([string] $Condition) {
     # AND binds more tightly than OR in WQL, but not in PowerShell.
     $words = @{ '(' = '(('; ')' = '))'; and = '-and'; or = ') -or ('; not = '-not' }
     $operators = @{ '=' = '-eq'; '<>' = '-ne'; '!=' = '-ne'; '<' = '-lt'; '>' = '-gt'; '<=' = '-le'; '>=' = '-ge'; like = '-like'; is = '-eq'; isnot = '-ne' }
     $comparison = '(?<name>[a-z]\w*(\.\w+)?)\s*(?<operator>[<>!]=|<>|[<>=]|\b(like|is\s+not|is)\b)\s*(?<value>''[^'']*''|"[^"]*"|\d+|null|true|false)'
+    $used = @()
     $code = foreach ($token in [regex]::Matches($Condition, "(?i)\b(and|or|not)\b|$comparison|\S")) {
         $name, $operator, $value = ('name', 'operator', 'value').ForEach{ $token.Groups[$_].Value }
         if (-not $name) { $words[$token.Value] ?? $(throw "Invalid query: $Condition"); continue }
+        $used += $name.Split('.')[0]
         if ($value[0] -in "'", '"') {
             $text = $value.Substring(1, $value.Length - 2).Replace('\\', '\')
             if ($operator -eq 'like') { $text = $text -replace '[*?`]', '`$0' -replace '%', '*' -replace '_', '?' }
@@ -181,5 +201,5 @@ function ConvertFrom-Wql([string] $Condition) {
         elseif ($value -notmatch '^\d') { $value = "`$$value" }
         "(`$_.$name $($operators[$operator -replace '\s']) $value)"
     }
-    try { [scriptblock]::Create($code ? "($code)" : '$true') } catch { throw "Invalid query: $Condition" }
+    try { [scriptblock]::Create($code ? "($code)" : '$true'), $used } catch { throw "Invalid query: $Condition" }
 }

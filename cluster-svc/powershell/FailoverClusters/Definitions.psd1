@@ -14,6 +14,20 @@
     # Scripts pass these by position, although the reference gives them none.
     Positional = @{ 'Set-ClusterOwnerNode' = 'Owners' }
 
+    # For each class, the cmdlets that take it from the pipeline. All but Add-ClusterDisk also take a Cluster.
+    Inputs     = @{
+        ClusterDiskInfo           = 'Add-ClusterDisk'
+        ClusterGroup              = '[GMRS]*-ClusterGroup', 'Add-ClusterResource', 'Get-ClusterResource', '*-ClusterOwnerNode', '*-ClusterParameter'
+        ClusterNetwork            = 'Get-ClusterNetwork*', '*-ClusterParameter'
+        ClusterNetworkInterface   = 'Get-ClusterNetwork*', '*-ClusterParameter'
+        ClusterNode               = '[GRS]*-ClusterNode', 'Get-ClusterGroup', 'Get-ClusterLog', 'Get-ClusterNetworkInterface', 'Get-ClusterResource', '*-ClusterParameter'
+        ClusterParameter          = 'Set-ClusterParameter'
+        ClusterRegistryCheckpoint = 'Remove-ClusterCheckpoint'
+        ClusterResource           = '[GMRS]*-ClusterResource', '*-ClusterResourceDependency', 'Test-ClusterResourceFailure', 'Get-ClusterGroup',
+        'Get-ClusterResourceType', '*-ClusterCheckpoint', '*-ClusterOwnerNode', '*-ClusterParameter'
+        ClusterResourceType       = '[GR]*-ClusterResourceType', 'Get-ClusterResource', 'Get-ClusterOwnerNode', '*-ClusterParameter'
+    }
+
     # Parameters that ask for something that cannot be done. The cmdlet fails before it does anything.
     # A key is a parameter of every cmdlet that has it, or of the one that is named.
     Refused    = @{

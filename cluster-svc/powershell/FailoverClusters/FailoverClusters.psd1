@@ -4,7 +4,6 @@
     ModuleVersion     = '2.0.0.0'
     Author            = 'The Wolfden project'
     Description       = 'The cmdlets for failover clusters, for a cluster of Wolfden'
-    PowerShellVersion = '7.6'
     FunctionsToExport = @()
     AliasesToExport   = @()
     # The names of powershell-cmdlets.csv. PowerShell finds the module of a command by this list, without loading anything.

@@ -3,6 +3,7 @@
 //! `cluster <noun> <verb>`, with the objects and terms of the FailoverClusters cmdlets (reference 10.2). The commands
 //! are implemented in `commands`; `cluster_exe_syntax` translates the syntax of cluster.exe into this one.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
@@ -252,6 +253,8 @@ pub enum Command {
     Arbitration(Arbitration),
     /// Simulates many faults: storms, sweeps and studies
     Sim(Sim),
+    /// PowerShell with the module FailoverClusters, in which Restart-Computer restarts a node and never this computer
+    Pwsh(Pwsh),
     /// Completions for a shell: commands, and the names of the running cluster
     Completions {
         /// Which shell
@@ -271,6 +274,17 @@ pub enum Command {
         /// An existing folder
         dir: PathBuf,
     },
+}
+
+/// `cluster pwsh`
+#[derive(Args, Debug, Clone, PartialEq)]
+pub struct Pwsh {
+    /// The node on which scripts think that they run
+    #[arg(long)]
+    pub node: Option<String>,
+    /// What pwsh takes: a script with its arguments, or -Command and its text [default: a prompt]
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    pub arguments: Vec<OsString>,
 }
 
 /// One object by name.

@@ -139,6 +139,19 @@ fn arguments_are_parsed() {
 }
 
 #[test]
+fn arguments_of_pwsh_are_passed_on() {
+    let pwsh = |node: Option<&str>, arguments: &[&str]| {
+        Command::Pwsh(args::Pwsh {
+            node: node.map(str::to_owned),
+            arguments: arguments.iter().map(std::ffi::OsString::from).collect(),
+        })
+    };
+    check(&["pwsh"], pwsh(None, &[]));
+    check(&["pwsh", "-Command", "Get-Cluster"], pwsh(None, &["-Command", "Get-Cluster"]));
+    check(&["pwsh", "--node", "n1", "a.ps1", "-Wait", "--node"], pwsh(Some("n1"), &["a.ps1", "-Wait", "--node"]));
+}
+
+#[test]
 fn global_options_are_accepted_in_any_position() {
     let wait = |line: &[&str]| parse(line).map(|c| (c.common.wait, c.common.json)).ok();
     assert_eq!(wait(&["group", "online", "SQL"]), Some((None, false)));

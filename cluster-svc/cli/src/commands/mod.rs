@@ -18,6 +18,7 @@ pub(crate) mod nodes;
 pub(crate) mod objects;
 pub(crate) mod property_args;
 pub(crate) mod property_help;
+pub(crate) mod pwsh;
 pub(crate) mod quorum;
 pub(crate) mod registry;
 pub(crate) mod repair;

@@ -23,6 +23,9 @@ public abstract class ClusterCmdlet : PSCmdlet
     /// The object that came down the pipeline, or null.
     protected object Input { get; private set; }
 
+    /// What it takes from the pipeline. Anything else would only stand for its cluster, and be ignored otherwise.
+    protected abstract Type[] InputClasses { get; }
+
     /// Is called for each input object, or once. Returns an object, several, or null; a response of the API is not written.
     protected abstract object Run();
 
@@ -41,7 +44,7 @@ public abstract class ClusterCmdlet : PSCmdlet
         foreach (var input in MyInvocation.BoundParameters.GetValueOrDefault("InputObject") as PSObject[] ?? [null])
         {
             (Input, target) = (input?.BaseObject, null);
-            Attempt(Run);
+            Attempt(() => Input == null || InputClasses.Contains(Input.GetType()) ? Run() : throw InvalidInput());
         }
     }
 
@@ -82,7 +85,7 @@ public abstract class ClusterCmdlet : PSCmdlet
         ? ClusterObject.ClusterAt(it.Connection) : throw Invalid($"'{it}' does not belong to the cluster '{ClusterName}'.");
 
     protected ClusterCmdletException InvalidInput() =>
-        Invalid($"{MyInvocation.MyCommand.Name} takes no {Input.GetType().Name} from the pipeline. Give a name, or pipe in an object of a Get-Cluster cmdlet.");
+        Invalid($"{MyInvocation.MyCommand.Name} takes no {Input.GetType().Name} from the pipeline. It takes {string.Join(", ", InputClasses.Select(it => it.Name))}.");
 
     /// The objects with these names or patterns, or all; of them, those that have to do with the input object.
     protected List<T> Find<T>(params string[] names) where T : ClusterObject, new()

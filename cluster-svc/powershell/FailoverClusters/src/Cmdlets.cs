@@ -66,7 +66,12 @@ partial class StartClusterCommand
     protected override object Run()
     {
         var running = ClusterCmdletException.OrDefault(() => Connection.Find(Name));
-        if (running == null && Name != null) return Directory.Exists(LabFolder(Name)) ? StartLab(Name, []) : Connect(Name);
+        if (running == null && Name != null)
+        {
+            if (!Directory.Exists(LabFolder(Name))) return Connect(Name);
+            if (Wait != null) WriteWarning("-Wait cannot shorten the start of a lab that has ended: it returns when the nodes are up.");
+            return StartLab(Name, []);
+        }
         ClusterProgram.Run(["start", .. LabOption(running)]);
         WaitUntil("all nodes are up", Wait, () => Connect(Name).All<ClusterNode>().TrueForAll(IsUp));
         return Connect(Name);
@@ -81,11 +86,13 @@ partial class TestClusterCommand
 {
     protected override object Run()
     {
+        if (List && (ReportName ?? ClusterName ?? Input ?? Node) != null) throw Invalid("-List shows the tests of every cluster. It goes only with -Include and -Ignore.");
         if (!List && !ShouldProcess(ClusterName ?? "cluster")) return null;
         var nodes = Node?.Select(Connection.HostName).ToArray();
         var live = List ? null : nodes == null || Input != null || ClusterName != null ? Target : ClusterCmdletException.OrDefault(() => Connect(nodes[0]));
         var members = live?.All<ClusterNode>().ConvertAll(node => node.Name) ?? [];
         var planned = members.Union(nodes ?? (List ? ["n1"] : []), StringComparer.OrdinalIgnoreCase).ToList();
+        if (nodes != null && members.Except(nodes, StringComparer.OrdinalIgnoreCase).Any()) WriteWarning($"A cluster is validated as a whole, so all of {string.Join(", ", planned)} are.");
         if (live != null && planned.Count == members.Count) return Validate("--cluster=" + live.Connection.Url);
         var file = Path.Combine(ReportFolder, $"{Guid.NewGuid()}.json");
         File.WriteAllText(file, JsonSerializer.Serialize(new { nodes = planned.Select(name => new { name }) }));
@@ -220,12 +227,13 @@ partial class SuspendClusterNodeCommand
 {
     protected override object Run()
     {
-        if (!Drain && !ForceDrain && (TargetNode != null || Wait)) throw Invalid("-TargetNode and -Wait go with -Drain.");
+        if (!Drain && !ForceDrain && TargetNode != null) throw Invalid("-TargetNode goes with -Drain.");
+        if (!Drain && !ForceDrain && Wait) WriteWarning("-Wait is not needed: without -Drain a node is paused at once.");
         return Each<ClusterNode>(OrThisNode(Name), it =>
         {
             if (!Confirmed(it)) return null;
             Apply(it, "pause", Wait ? null : 0, new { Drain = Drain || ForceDrain, ForceDrain = (bool)ForceDrain, Target = TargetNode });
-            return Wait && it.DrainStatus == ClusterNodeDrainStatus.Failed
+            return Wait && (Drain || ForceDrain) && it.DrainStatus == ClusterNodeDrainStatus.Failed
                 ? throw new ClusterCmdletException(ERROR_HOST_NODE_NOT_AVAILABLE, $"'{it}' is paused, but not all roles could be moved off it. `cluster events` says why.") : it;
         });
     }
@@ -393,7 +401,7 @@ partial class GetClusterParameterCommand
     protected override object Run()
     {
         var cluster = Target;
-        var of = Input as ClusterObject ?? (Input == null ? cluster : throw InvalidInput());
+        var of = Input as ClusterObject ?? cluster;
         var all = of.GetPrivateProperties();
         foreach (var name in Name ?? [])
             Attempt(() => all.FindAll(it => Matches(name, it.Name)) is var found && (found.Count > 0 || name.Contains('*')) ? found : throw NotFound($"'{of}' has no parameter '{name}'."));
@@ -408,7 +416,7 @@ partial class SetClusterParameterCommand
 
     protected override object Run()
     {
-        if (Delete && (Create || Value != null)) throw Invalid("-Delete goes with neither -Create nor -Value.");
+        if (Delete && (Create || Value != null || Multiple?.Values.Cast<object>().Any(it => it != null) == true)) throw Invalid("-Delete goes with neither -Create nor a value.");
         if (Name != null && !Delete && !MyInvocation.BoundParameters.ContainsKey("Value")) throw Invalid("Give -Value or -Delete.");
         var (cluster, values) = (Target, Multiple ?? (Name == null ? [] : new Hashtable { [Name] = Value }));
         if ((Input is ClusterParameter) == (values.Count > 0)) throw Invalid("Either give -Name or -Multiple, or pipe parameters in.");
@@ -453,7 +461,7 @@ partial class AddClusterResourceTypeCommand
 partial class GetClusterNetworkCommand { protected override object Run() => Find<ClusterNetwork>(Name); }
 partial class GetClusterNetworkInterfaceCommand { protected override object Run() => Find<ClusterNetworkInterface>(Name).Where(it => MatchesAny(Node, it.LastView["Node"]) && MatchesAny(Network, it.LastView["Network"])); }
 partial class GetClusterAvailableDiskCommand { protected override object Run() => AvailableDisks(Target).Where(it => Disk == null || $"{Disk.Properties["Number"]?.Value}" == $"{it.Number}"); }
-partial class AddClusterDiskCommand { protected override object Run() => Then(Target.LastView, Input) is ClusterDiskInfo disk ? AddDisk(disk) : throw Invalid("Pipe in disks of Get-ClusterAvailableDisk."); }
+partial class AddClusterDiskCommand { protected override object Run() => AddDisk((ClusterDiskInfo)Then(Target.LastView, Input)); }
 
 /// Monitors ask every cluster for its shared volumes. One that has none answers with nothing.
 partial class GetClusterSharedVolumeCommand
