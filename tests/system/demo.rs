@@ -81,14 +81,18 @@ fn client_notices_entries_that_vanish_or_are_repeated() {
 
 #[test]
 fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
-    let (first_dir, second_dir) = (TestDir::new(), TestDir::new());
-    let first = start_demo(&first_dir);
+    let test_dir = TestDir::new();
+    let first = start_demo(&test_dir);
     wait_for_server(&first, "");
     first.post_and_wait("/groups/Ledger/offline", json!({}));
-    let second = start_demo(&second_dir);
+    let second_dir = test_dir.path().join("second");
+    let mut command = Command::new(artifacts::cluster());
+    command.args(["demo", "--port", "0", "--nodes", "1", "--dir"]).arg(&second_dir);
+    let second = Lab::start_in(&test_dir, &second_dir, command);
+    second.tolerate_stalls();
     let (_, of_second) = wait_for_server(&second, "");
     first.post_and_wait("/groups/Ledger/online", json!({}));
-    let acknowledged = first.wait_until("/lab/client", |_| true)["Acknowledged"].as_u64().unwrap();
+    let acknowledged = first.request_ok("GET", "/lab/client", Value::Null)["Acknowledged"].as_u64().unwrap();
     let of_first = first.wait_until("/lab/client", |client| client["Acknowledged"].as_u64() > Some(acknowledged + 20));
     assert_ne!(of_first["Url"].as_str().unwrap(), of_second["Url"].as_str().unwrap());
     assert_eq!((&of_first["Lost"], &of_first["Duplicated"]), (&json!(0), &json!(0)));

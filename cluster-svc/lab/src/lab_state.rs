@@ -287,8 +287,9 @@ impl LabState {
     pub(super) fn view(&self) -> LabView {
         let state = self.state();
         let mut shown = state.ordered_members();
-        let evicted_nodes =
-            shown.iter().filter(|(_, member)| member.is_evicted).map(|&(name, _)| name.clone()).collect();
+        // One that is starting is most likely about to join.
+        let is_outside = |member: &LabNode| member.is_evicted && !matches!(member.process, ServiceProcess::Starting(_));
+        let evicted_nodes = shown.iter().filter(|(_, member)| is_outside(member)).map(|&(name, _)| name.clone()).collect();
         shown.retain(|(_, member)| !member.is_evicted || member.process != ServiceProcess::Stopped);
         let nodes = shown.iter().map(|&(name, member)| LabNodeView {
             name: name.clone(),

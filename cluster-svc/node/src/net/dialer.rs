@@ -140,10 +140,8 @@ impl Dialer {
                     _ => return Err(io::Error::other("it sent unexpected data")),
                 },
                 () = &mut revoked => return Err(io::Error::other("the cluster secret was rotated; reconnecting")),
-                changed = self.addresses.changed() => {
-                    if changed.is_err() {
-                        return Ok(());
-                    }
+                // A peer that is forgotten still gets what is queued: that is how it learns of its eviction.
+                Ok(()) = self.addresses.changed() => {
                     if self.addresses.borrow_and_update().has_moved_from(address) {
                         return Err(io::Error::other("the node has moved"));
                     }

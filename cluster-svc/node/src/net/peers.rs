@@ -354,10 +354,10 @@ impl Peers {
     /// stopped.
     pub async fn close(self) {
         let all = self.connections.into_values().chain(self.secondary_connections.into_values());
-        // A dialer ends at the end of its queue, but at once if it loses its addresses.
-        let closing: Vec<_> = all.map(|outgoing| (outgoing.is_open, outgoing.addresses)).collect();
+        // A dialer ends at the end of its queue.
+        let closing: Vec<_> = all.map(|outgoing| outgoing.is_open).collect();
         let all_closed = async {
-            while closing.iter().any(|(is_open, _)| is_open.load(Ordering::Acquire)) {
+            while closing.iter().any(|is_open| is_open.load(Ordering::Acquire)) {
                 tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
             }
         };
