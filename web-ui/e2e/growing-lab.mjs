@@ -9,6 +9,7 @@ const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, brow
 const steps = new StepRunner(page);
 const byTestId = (id) => page.getByTestId(id);
 const sees = (id, hasText) => byTestId(id).filter({ hasText }).first().waitFor();
+const isUp = (node) => byTestId(`node-row-${node}`).getByText('Up', { exact: true }).waitFor();
 async function chooseAndConfirm(menu, item) {
   await byTestId(menu).click();
   await byTestId(`${menu}-${item}`).click();
@@ -22,14 +23,14 @@ async function evictNorth() {
 
 await steps.step('a taken name is refused, and a new node joins', async () => {
   await byTestId('nav-Nodes').click();
-  await sees('node-row-n2', 'Up');
+  await isUp('n2');
   await byTestId('new-node-name').fill('N2');
   await page.keyboard.press('Enter');
   await sees('add-node-problem', 'n2 is a member already');
   await byTestId('new-node-name').fill('north');
   await byTestId('add-node').click();
   await sees('command', 'cluster lab add north');
-  await sees('node-row-north', 'Up');
+  await isUp('north');
 });
 
 await steps.step('an evicted node is listed apart, and joins again', async () => {
@@ -38,7 +39,7 @@ await steps.step('an evicted node is listed apart, and joins again', async () =>
   const errors = await accessibilityErrors(page);
   check(errors.length === 0, errors.slice(0, 3).join(' | '));
   await byTestId('add-again-north').click();
-  await sees('node-row-north', 'Up');
+  await isUp('north');
   await byTestId('evicted-north').waitFor({ state: 'detached' });
 });
 

@@ -289,7 +289,8 @@ impl LabState {
         let mut shown = state.ordered_members();
         // One that is starting is most likely about to join.
         let is_outside = |member: &LabNode| member.is_evicted && !matches!(member.process, ServiceProcess::Starting(_));
-        let evicted_nodes = shown.iter().filter(|(_, member)| is_outside(member)).map(|&(name, _)| name.clone()).collect();
+        let evicted_nodes =
+            shown.iter().filter(|(_, member)| is_outside(member)).map(|&(name, _)| name.clone()).collect();
         shown.retain(|(_, member)| !member.is_evicted || member.process != ServiceProcess::Stopped);
         let nodes = shown.iter().map(|&(name, member)| LabNodeView {
             name: name.clone(),
