@@ -115,6 +115,8 @@ pub(super) fn quorate_apis(lab: &LabState) -> Vec<String> {
 
 /// Waits until every node that runs is a member, as the cluster itself says.
 pub(super) async fn wait_until_all_up(lab: &Arc<LabState>) {
+    // Subscribe like a client: an election may take longer than the poll stays awake.
+    let _subscription = lab.changed();
     loop {
         if let Some(api) = quorate_apis(lab).first()
             && let Some(nodes) = lab.get_json(api, "/api/v1/nodes").await
