@@ -47,6 +47,8 @@ async function press(name) {
 }
 /** axe in light and dark, and no sideways scrolling from a phone to 4k. */
 async function checkLooks(name) {
+  await page.waitForLoadState();
+  await page.evaluate(() => document.fonts.ready.then(() => undefined));
   for (const [colorScheme, width] of [
     ['dark', 390],
     ['dark', 3840],

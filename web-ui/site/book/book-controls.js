@@ -17,8 +17,12 @@ contentsToggle.addEventListener('keydown', (event) => {
 });
 
 // What scrolls sideways must be reachable by keyboard.
-for (const box of document.querySelectorAll('.table-wrapper, pre > code'))
-    new ResizeObserver(() => {
+const boxes = document.querySelectorAll('.table-wrapper, pre > code');
+function updateTabStops() {
+    for (const box of boxes)
         if (box.scrollWidth > box.clientWidth) box.tabIndex = 0;
         else box.removeAttribute('tabindex');
-    }).observe(box);
+}
+const resizes = new ResizeObserver(updateTabStops);
+for (const box of boxes) resizes.observe(box);
+document.fonts.addEventListener('loadingdone', updateTabStops);
