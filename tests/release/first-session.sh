@@ -73,6 +73,8 @@ try_powershell() {
             Get-ClusterGroup Web | Move-ClusterGroup -Node $target | Format-Table
             Set-Content target $target'
     eventually is_online_on Web "$(<target)"
+    PATH=/opt/pwsh/bin:/opt/pwsh:$PATH DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 POWERSHELL_TELEMETRY_OPTOUT=1 \
+        cluster pwsh --node n1 -NoProfile -Command 'Get-ClusterGroup Web -ErrorAction Stop | Format-Table'
 }
 
 start_demo

@@ -29,7 +29,7 @@ function Restart-Computer {
         foreach ($name in $ComputerName) {
             $node = Get-NodeName $name
             if (-not $node) { Write-Error "Restart-Computer restarts a node, never this computer. Name the node, or call Use-ClusterNode first." -Category InvalidArgument }
-            elseif ($PSCmdlet.ShouldProcess($node)) {
+            elseif ((Test-Restartable $node) -and $PSCmdlet.ShouldProcess($node)) {
                 $restarted = Stop-ClusterNode $node -Cluster $node -Confirm:$false | Start-ClusterNode @waiting
                 if ($Timeout -and $restarted.State -notin 'Up', 'Paused') { Write-Error "'$node' is not up after $Timeout seconds." -Category OperationTimeout }
             }
@@ -75,7 +75,9 @@ function Stop-Service {
 # Stops and starts the service ClusSvc of this node, or of one from Get-Service.
 function Restart-Service {
     [CmdletBinding()] param([Parameter(Position = 0, Mandatory, ValueFromPipelineByPropertyName)] [string] $Name, [Parameter(ValueFromPipelineByPropertyName, DontShow)] [string] $MachineName = '.', [switch] $Force)
-    process { Stop-Service $Name -MachineName $MachineName -Force:$Force; Start-Service $Name -MachineName $MachineName }
+    process {
+        if (Test-Restartable (Get-NodeName $MachineName)) { Stop-Service $Name -MachineName $MachineName -Force:$Force; Start-Service $Name -MachineName $MachineName }
+    }
 }
 
 # .SYNOPSIS
@@ -137,6 +139,12 @@ function Get-WinEvent {
 # The node that a computer's name means; null for this computer, unless Use-ClusterNode has made it one.
 function Get-NodeName([string] $Computer) {
     $Computer -notin '.', 'localhost' ? $Computer.Split('.')[0] : $env:COMPUTERNAME ? $env:COMPUTERNAME : $null
+}
+
+# Outside a lab, only its own machine can start a node again, so a restart would leave it stopped.
+function Test-Restartable([string] $Node) {
+    try { $connection = [Microsoft.FailoverClusters.PowerShell.Connection]::Find($Node) } catch { return Write-Error -Exception $_.Exception.InnerException }
+    $connection.IsLab ? $true : (Write-Error "Only a node of a lab is restarted. On its machine, run ``systemctl restart wolfden``." -Category NotImplemented)
 }
 
 # The name of the node, if its service has this status.

@@ -113,7 +113,8 @@ pub(super) async fn answer_while_running(
         let (config, nodes) = (engine.config(), &engine.state().nodes);
         let is_leaving =
             nodes.get(&config.node).is_some_and(|own| own.leaving && own.incarnation == config.incarnation);
-        (is_leaving, engine.is_quorate(now))
+        // The cluster forgets that a node is leaving once it has left, which is before its process ends.
+        (is_leaving || engine.is_leaving(), engine.is_quorate(now))
     });
     response(match status.await {
         Ok((true, _)) | Err(_) => StartOutcome::Stopping,

@@ -100,6 +100,7 @@ public sealed class Connection
 
     /// What GET /lab answers; null for a cluster on several machines.
     internal JsonNode Lab => ClusterCmdletException.OrDefault(() => Get("/lab"));
+    public bool IsLab => Lab != null;
     internal JsonNode Get(string path) => JsonNode.Parse(GetText(path));
     public string GetText(string path) => Request("GET", path, null);
 
