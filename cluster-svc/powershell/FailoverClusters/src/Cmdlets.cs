@@ -65,6 +65,7 @@ partial class StartClusterCommand
 {
     protected override object Run()
     {
+        Connection.ForgetDiscoveries();
         var running = ClusterCmdletException.OrDefault(() => Connection.Find(Name));
         if (running == null && Name != null)
         {
