@@ -89,14 +89,11 @@ await steps.step('roles that wait on paused nodes are counted alike, and the hea
   await run('lab', 'kill', owner);
   await expect('subline', /A paused node starts no role until it is resumed/);
   await expect('nav-Roles', new RegExp(`^Roles ?${roles.length}\\b`));
-  const { Unverified } = await eventually('the client fails', async () => {
-    const client = await get('/lab/client');
-    return client.Outages.at(-1)?.To === null && client;
+  await eventually("the client's row says what has not been read back", async () => {
+    const { Outages, Unverified } = await get('/lab/client');
+    const expected = Unverified === 0 ? 'all read back' : `${Unverified} not read back yet`;
+    return Outages.at(-1)?.To === null && (await textOf(byTestId('client-read-back'))) === expected;
   });
-  await expect(
-    'client-read-back',
-    new RegExp(Unverified === 0 ? '^all read back$' : `^${Unverified} not read back yet$`),
-  );
   await checkPage('paused-nodes');
   for (const node of others) await byTestId(`headline-resume-${node}`).click();
   await expect('token-Ledger', /Online/);
@@ -113,7 +110,7 @@ await steps.step('a node that has slept through a change of the votes does not c
   await run('lab', 'kill', 'n2', 'n3');
   await run('lab', 'thaw', 'n1');
   await go('quorum');
-  await expect('voter-n1', /^n1 No vote n1 has no quorum$/);
+  await expect('voter-n1', /^n1 No vote left out of the newest votes; n1 has no quorum$/);
   await expect('quorum-explanation', /^As far as this node knows.*This node has no quorum/);
   await expect('page-title', /^0 of 3 votes, and 2 are needed$/);
   await expect('voter-n2', /^n2 Missing n2 is down$/);
@@ -128,7 +125,7 @@ await steps.step('the dialog that forces quorum tells of the kill, and its forec
   await byTestId('force-open').click();
   await expect('force-dialog', /n1 is killed and started again/);
   await savePicture(page, 'force-dialog');
-  await byTestId('whatif-force n1').click();
+  await byTestId('whatif-kill n1, force n1').click();
   await expect('headline', /^If quorum is forced on n1, .*quorum is back/);
   await byTestId('sim-leave').click();
   await waitForLive();

@@ -79,7 +79,7 @@ async function checkAccessibility() {
 
 await steps.step('a right click opens the menu of a node, which kills it; the navigation counts it', async () => {
   await byTestId('nav-Nodes').click();
-  await sees('node-row-n3', 'Up');
+  await sees('node-row-n3', /Up/);
   await byTestId('node-row-n3').click({ button: 'right' });
   await sees('node-menu-n3-thaw', 'it is not frozen');
   await byTestId('whatif-kill n3').waitFor();
@@ -294,7 +294,7 @@ await steps.step(
     await checkAccessibility();
     await byTestId('sim-leave').click();
     await sees('connection', 'Live');
-    await sees('node-row-n2', 'Up');
+    await sees('node-row-n2', /Up/);
   },
 );
 

@@ -114,6 +114,7 @@
   }
   .buttons {
     display: flex;
+    align-items: center;
     gap: 0.5rem;
   }
 </style>

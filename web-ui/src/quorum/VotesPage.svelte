@@ -27,9 +27,10 @@
   );
   const voteText = (counts: boolean, isPresent: boolean) =>
     !isKnown ? 'Not known' : !counts ? 'No vote' : isPresent ? 'Counts' : 'Missing';
-  function describeNode(name: string): string {
+  function describeAbsence(name: string, hasVote: boolean): string {
     const node = cluster.node(name);
-    return node === undefined ? '' : describeStatus(name, nodeStatus(node)).title;
+    if (node === undefined) return '';
+    return `${hasVote ? '' : 'left out of the newest votes; '}${describeStatus(name, nodeStatus(node)).title}`;
   }
   let showsProperties = $state(false);
 </script>
@@ -70,7 +71,9 @@
                   <td class:error-text={isKnown && voter.Vote > 0 && !voter.Up}>
                     {voteText(voter.Vote > 0, voter.Up)}
                   </td>
-                  <td class="wrap">{voter.Why ?? (isKnown && !voter.Up ? describeNode(voter.Node) : '')}</td>
+                  <td class="wrap">
+                    {voter.Why ?? (isKnown && !voter.Up ? describeAbsence(voter.Node, voter.Vote > 0) : '')}
+                  </td>
                 </tr>
               {/each}
               {#if witness !== null}

@@ -1,5 +1,6 @@
 <!-- A button for one action. On hover or focus it previews its command line in the command bar. -->
 <script lang="ts">
+  import { onDestroy } from 'svelte';
   import type { Action } from '../api/actions';
   import { cluster } from '../stores/cluster.svelte';
   import { ui } from '../stores/ui.svelte';
@@ -31,9 +32,14 @@
     busy = false;
     if (accepted) onAccepted?.();
   }
+  let preview: string | null = null;
   const showPreview = () =>
-    (ui.commandPreview = (sim.isActive ? sim.scenarioCommand(action.requests) : null) ?? action.command);
-  const hidePreview = () => (ui.commandPreview = null);
+    (ui.commandPreview = preview = (sim.isActive ? sim.scenarioCommand(action.requests) : null) ?? action.command);
+  const hidePreview = () => (ui.commandPreview = preview = null);
+  // A button that goes away under the pointer is never left by it.
+  onDestroy(() => {
+    if (preview !== null && ui.commandPreview === preview) hidePreview();
+  });
 </script>
 
 <button
