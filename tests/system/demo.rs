@@ -82,14 +82,16 @@ fn client_notices_entries_that_vanish_or_are_repeated() {
 #[test]
 fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
     let test_dir = TestDir::new();
-    let first = start_demo(&test_dir);
+    let start = |name: &str| {
+        let folder = test_dir.path().join(name);
+        let mut command = Command::new(artifacts::cluster());
+        command.args(["demo", "--port", "0", "--nodes", "1", "--timing", "real", "--dir"]).arg(&folder);
+        Lab::start_in(&test_dir, &folder, command)
+    };
+    let first = start("first");
     wait_for_server(&first, "");
     first.post_and_wait("/groups/Ledger/offline", json!({}));
-    let second_dir = test_dir.path().join("second");
-    let mut command = Command::new(artifacts::cluster());
-    command.args(["demo", "--port", "0", "--nodes", "1", "--dir"]).arg(&second_dir);
-    let second = Lab::start_in(&test_dir, &second_dir, command);
-    second.tolerate_stalls();
+    let second = start("second");
     let (_, of_second) = wait_for_server(&second, "");
     first.post_and_wait("/groups/Ledger/online", json!({}));
     let acknowledged = first.request_ok("GET", "/lab/client", Value::Null)["Acknowledged"].as_u64().unwrap();
