@@ -185,7 +185,8 @@ fn nodes_join_are_evicted_and_return() {
     evict(&lab, "north");
     wait_until_gone(&lab, "north");
     let log = lab.request("GET", "/log?node=north", Value::Null).text;
-    assert!(log.contains("Node 'north' was evicted") && !log.contains("Quorum was lost"), "it was told: {log}");
+    let (_, end) = log.split_once("is to be evicted").expect("it has seen the request");
+    assert!(end.contains("Node 'north' was evicted") && !end.contains("Quorum was lost"), "it was not told: {end}");
     assert_eq!(column(&lab.post_and_wait("/lab/heal", Value::Null)["Nodes"], "Name"), "west east");
     assert_refused(&lab, "POST", "/lab/nodes/north/start?wait=1", json!({}), ERROR_INVALID_STATE, "lab add north");
     lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [["west", "east"]] }));
