@@ -64,17 +64,20 @@ try_verifier() {
 # Nothing tells pwsh where the module is.
 try_powershell() {
     eventually is_online_on Web 'n[123]'
+    export PATH=/opt/pwsh/bin:/opt/pwsh:$PATH DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 POWERSHELL_TELEMETRY_OPTOUT=1
     # shellcheck disable=SC2016
-    PATH=/opt/pwsh/bin:/opt/pwsh:$PATH DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 POWERSHELL_TELEMETRY_OPTOUT=1 \
-        pwsh -NoProfile -NonInteractive -Command '
-            $ErrorActionPreference = "Stop"
-            Get-ClusterNode | Format-Table
-            $target = if ((Get-ClusterGroup Web).OwnerNode -eq "n2") { "n1" } else { "n2" }
-            Get-ClusterGroup Web | Move-ClusterGroup -Node $target | Format-Table
-            Set-Content target $target'
+    pwsh -NoProfile -NonInteractive -Command '
+        $ErrorActionPreference = "Stop"
+        Get-ClusterNode | Format-Table
+        $target = if ((Get-ClusterGroup Web).OwnerNode -eq "n2") { "n1" } else { "n2" }
+        Get-ClusterGroup Web | Move-ClusterGroup -Node $target | Format-Table
+        Set-Content target $target'
     eventually is_online_on Web "$(<target)"
-    PATH=/opt/pwsh/bin:/opt/pwsh:$PATH DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1 POWERSHELL_TELEMETRY_OPTOUT=1 \
-        cluster pwsh --node n1 -NoProfile -Command 'Get-ClusterGroup Web -ErrorAction Stop | Format-Table'
+    # Here the stand-ins that protect the computer come first on the PATH.
+    cluster pwsh --node n1 -NoProfile -Command '
+        Get-ClusterGroup Web -ErrorAction Stop | Format-Table
+        sh -c "command -v reboot" | Set-Content found'
+    grep -q /FailoverClusters/bin/reboot found
 }
 
 start_demo
