@@ -45,6 +45,8 @@ struct Shared {
     epoch: Instant,
     state: Mutex<State>,
     changed: Condvar,
+    /// Held during a defence, so that a release can wait for its end. Locked before `state`.
+    defending: Mutex<()>,
 }
 
 #[derive(Default)]
@@ -76,6 +78,7 @@ impl Ownership {
             epoch: Instant::now(),
             state: Mutex::default(),
             changed: Condvar::new(),
+            defending: Mutex::new(()),
         };
         Ownership { shared: Arc::new(shared), acquiring: Mutex::new(()) }
     }
@@ -273,6 +276,8 @@ impl Ownership {
             state.tenure.take()
         };
         self.shared.changed.notify_all();
+        // A defence that has begun would otherwise write to the disk after the resource is offline.
+        drop(self.shared.defending.lock());
         let Some(tenure) = tenure.filter(|tenure| tenure.store.is_disk_present()) else { return Ok(()) };
         for _ in 0..MAX_WRITE_ATTEMPTS {
             let version = tenure.store.read()?;
@@ -408,6 +413,7 @@ impl Shared {
 
     /// Renews the reservation. If nobody holds it, `may_reserve_again` decides whether it is lost.
     fn defend_once(&self, tenure_id: u64, may_reserve_again: impl Fn() -> bool) -> DefenceResult {
+        let _lock = self.defending.lock().unwrap_or_else(PoisonError::into_inner);
         let started_ms = self.now_ms();
         for _ in 0..MAX_WRITE_ATTEMPTS {
             let (store, interval_ms) = match self.state().tenure.as_ref().filter(|tenure| tenure.id == tenure_id) {

@@ -43,6 +43,33 @@ fn ownership_is_exclusive_until_released() {
 }
 
 #[test]
+fn release_waits_for_a_defence_that_has_begun() {
+    let (_disk, store) = temp_disk();
+    let owner = new_ownership("n1");
+    let without_defences = ArbitrationTiming { interval_ms: 3_600_000, min_wait_ms: 0 };
+    owner.acquire(&store, without_defences, ignore_loss(), || true).expect("free");
+    // A defence that finds no reservation asks whether to make one, which holds it up between its read and its write.
+    let serial = store.read().expect("no I/O error").serial;
+    assert!(store.write(serial, &cluster_api::reservation::Reservation::default()).expect("no I/O error"));
+    let (sender, receiver) = mpsc::channel();
+    let hold_up = || {
+        sender.send("begun").expect("the receiver is alive");
+        owner.shared.sleep_unless_released(0, 60_000);
+        // Time for a release that does not wait to finish first.
+        thread::sleep(Duration::from_millis(100));
+        sender.send("resumed").expect("the receiver is alive");
+        true
+    };
+    thread::scope(|scope| {
+        scope.spawn(|| owner.shared.defend_once(1, hold_up));
+        assert_eq!(receiver.recv(), Ok("begun"));
+        owner.release().expect("no I/O error");
+        assert_eq!(receiver.try_recv(), Ok("resumed"));
+    });
+    assert!(store.read().expect("no I/O error").record.holder.is_none());
+}
+
+#[test]
 fn preempted_owner_is_notified_once() {
     let (_disk, store) = temp_disk();
     let first = new_ownership("n1");
