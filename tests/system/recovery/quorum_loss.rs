@@ -45,9 +45,9 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         let poller = WebPoller::start(address);
         let server_pid = web_poller::wait_for_response(address).pid;
         let process = i32::try_from(server_pid).ok().and_then(processes::Process::find).expect("the web server");
-        lab.node_action(others[0], "kill");
         let killed_at = Instant::now();
-        lab.node_action(others[1], "kill");
+        // Both at one moment: between two kills, dynamic quorum may leave the survivor with the only vote.
+        lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         while process.is_alive() {
             assert!(
                 killed_at.elapsed() < Duration::from_secs(20),
