@@ -156,7 +156,9 @@ fn forced_quorum_and_a_role_taken_offline_get_a_verdict() {
         let answer = forecast::forecast(&cluster.copy(), &Question { runs: Some(4), ..question }).expect("a forecast");
         cluster.play(&["wait 1s"]);
         cluster.play(lines);
-        cluster.play(&["wait 20s"]);
+        // After a forced start Web waits two minutes for n2, which it prefers.
+        assert_eq!(answer.groups[0].text.contains("ClusterGroupWaitDelay"), lines.contains(&"force n3"), "{answer:?}");
+        cluster.play(&["wait 130s"]);
         let verdict = cluster.judge(&answer);
         assert_eq!(verdict.as_ref().map(|verdict| verdict.kind), Some(VerdictKind::Held), "{verdict:?}\n{answer:?}");
     }

@@ -1,8 +1,8 @@
 //! One run of a forecast: the question is played in one world, and what clients would notice is measured.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use cluster_api::{Millis, RequestError, Time};
+use cluster_api::{Guid, Millis, RequestError, Time};
 use cluster_engine::Engine;
 use cluster_engine::state::{ClusterState, DrainStatus, GroupState};
 use cluster_view::history::Incident;
@@ -21,6 +21,8 @@ const MAX_SETTLE_ROUNDS: usize = 10;
 const LEAD_MS: u64 = 200;
 /// The longest `wait` in a question.
 const MAX_WAIT: Millis = Millis(3_600_000);
+/// The longest ClusterGroupWaitDelay whose end is waited for.
+const MAX_COLD_START_WAIT: Millis = Millis(600_000);
 
 /// What one run has shown.
 pub(super) struct RunResult {
@@ -51,6 +53,8 @@ pub(super) struct GroupResult {
     pub(super) state: Option<GroupState>,
     /// A resource of it had failed before the question.
     pub(super) had_failed: bool,
+    /// After a start of the cluster it waited in vain for its preferred node.
+    pub(super) has_waited: bool,
     /// Why the cluster does not start it in the end, as a clause.
     pub(super) obstacle: Option<String>,
     pub(super) resources: Vec<String>,
@@ -61,6 +65,8 @@ struct Player<'a> {
     copy: &'a ClusterCopy,
     was_interrupted: bool,
     last_change: Time,
+    /// The groups that have waited until the end of ClusterGroupWaitDelay.
+    waited: BTreeSet<Guid>,
 }
 
 /// `finds_cause`: a history is recorded, to learn what it calls the incident.
@@ -70,7 +76,8 @@ pub(super) fn play(
     question: &Question,
     finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
-    let mut player = Player { runner: SimRunner::from_copy(world), copy, was_interrupted: false, last_change: Time(0) };
+    let runner = SimRunner::from_copy(world);
+    let mut player = Player { runner, copy, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
     for line in &question.setup {
         if let Some(problem) = player.play_line(line)? {
             return Err(ForecastError::Line { line: line.clone(), problem });
@@ -98,6 +105,7 @@ pub(super) fn play(
         }
     }
     let has_settled = player.settle();
+    let waited = std::mem::take(&mut player.waited);
     let (was_interrupted, duration_ms) = (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
     let world = player.world();
     let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
@@ -115,8 +123,10 @@ pub(super) fn play(
         let resources = state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
         let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
         let obstacle = world.newest_state().filter(|_| has_quorum).and_then(|state| obstacle(state, &name));
+        let group = world.newest_state().and_then(|state| state.find_group(&name));
+        let has_waited = group.is_some_and(|group| waited.contains(&group.id));
         let (from, to) = (before.node, after.node);
-        groups.insert(name, GroupResult { from, to, outage, state, had_failed, obstacle, resources });
+        groups.insert(name, GroupResult { from, to, outage, state, had_failed, has_waited, obstacle, resources });
     }
     let failed_before = failed_drains(state_before.as_ref());
     let mut undrained = failed_drains(world.newest_state());
@@ -186,6 +196,7 @@ impl Player<'_> {
     fn settle(&mut self) -> bool {
         let world = self.world();
         let (mut was_interrupted, mut has_settled, mut last_change) = (false, false, world.now);
+        let mut waited = Vec::new();
         for _ in 0..MAX_SETTLE_ROUNDS {
             let mut observe = |world: &World| was_interrupted |= !may_run_resources(world);
             let changed_at = sweep::settle_observed(world, &mut observe);
@@ -193,14 +204,27 @@ impl Player<'_> {
             last_change = changed_at.unwrap_or(world.now);
             let has_call = |machine: &Machine| machine.instances.values().any(|instance| instance.call.is_some());
             has_settled = is_quiet && !world.machines.values().filter(|m| m.is_responsive()).any(has_call);
+            if let Some((groups, span)) = cold_start_wait(world).filter(|_| has_settled) {
+                waited.extend(groups);
+                world.run_for(span.0);
+                has_settled = false;
+            }
             if has_settled || !is_quiet {
                 break;
             }
         }
         self.was_interrupted |= was_interrupted;
+        self.waited.extend(waited);
         self.last_change = last_change;
         has_settled
     }
+}
+
+/// The groups that wait for their preferred nodes, and for how much longer at most. Nothing happens meanwhile.
+fn cold_start_wait(world: &World) -> Option<(Vec<Guid>, Millis)> {
+    let state = world.newest_state().filter(|_| sweep::has_quorum(world))?;
+    let span = state.cold_start.wait_until?.since(state.at);
+    (span <= MAX_COLD_START_WAIT).then(|| (state.cold_start.waiting.iter().copied().collect(), span))
 }
 
 fn has_failed(state: &ClusterState, group: &str) -> bool {

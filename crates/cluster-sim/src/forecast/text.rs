@@ -100,6 +100,9 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
         }
         Some(outage) => format!("{name} {verb} {nodes} and is away for {}.", outage.text),
     };
+    if results.iter().any(|result| result.has_waited) {
+        sentence += " It first waits for its preferred node, until ClusterGroupWaitDelay is over.";
+    }
     let failed = results.iter().filter(|result| result.to.is_some() && result.state == Some(GroupState::Failed));
     match failed.count() {
         0 => {}

@@ -24,7 +24,10 @@ impl World {
     /// The nodes run as [`Replicas::Shared`](super::Replicas::Shared).
     #[must_use]
     pub fn from_state(seed: u64, state: &ClusterState) -> World {
-        let mut world = World::with_stores(seed, state);
+        // The cluster continues to run; this is not a cold start. The first node that starts resets the mark.
+        let mut running_state = state.clone();
+        running_state.cold_start.last_start = u64::MAX;
+        let mut world = World::with_stores(seed, &running_state);
         for node in state.nodes.values().filter(|n| n.state == NodeState::Up) {
             let at = world.now + Millis(world.rng.between(1, MAX_START_JITTER_MS));
             world.schedule(at, SimEvent::Start { node: node.id });
@@ -39,10 +42,7 @@ impl World {
         world.now = START.max(Time(state.at.0 + 1));
         world.sites = super::sites::declared_sites(state);
         let index = state.applied.max(1);
-        // The cluster continues to run; this is not a cold start.
-        let mut running_state = state.clone();
-        running_state.cold_start.last_start = u64::MAX;
-        let data = apply_cache.encode(running_state);
+        let data = apply_cache.encode(state.clone());
         let stored = |data: Bytes, voters: &Voters| StoredState {
             hard_state: HardState { term: 1, vote: 0, commit: index },
             snapshot: RaftSnapshot { index, term: 1, voters: voters.clone(), data },
