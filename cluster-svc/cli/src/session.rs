@@ -297,11 +297,18 @@ fn format_accepted(accepted: &Accepted) -> String {
 
 /// Fails unless the group or resource in the response is online.
 pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
-    let group = accepted.group.as_ref().map(|g| (&g.name, &g.state, &g.waiting));
-    let resource = accepted.resource.as_ref().map(|r| (&r.name, &r.state, &r.waiting));
+    let group = accepted.group.as_ref().map(|g| {
+        let cause = g.resources.is_empty().then(|| "it has no resources".to_owned());
+        (&g.name, &g.state, cause, &g.waiting)
+    });
+    let resource = accepted.resource.as_ref().map(|r| {
+        let cause = r.last_error.clone().filter(|_| r.state == "Failed");
+        (&r.name, &r.state, cause, &r.waiting)
+    });
     match group.or(resource) {
-        Some((name, state, waiting)) if state != "Online" => {
-            let reason = if waiting.is_empty() { String::new() } else { format!(": {}", waiting.join("; ")) };
+        Some((name, state, cause, waiting)) if state != "Online" => {
+            let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
+            let reason = if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
             let message = format!("'{name}' ended in state {state}{reason}");
             Err(state_not_reached(ERROR_RESMON_ONLINE_FAILED, message))
         }

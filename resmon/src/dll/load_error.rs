@@ -17,7 +17,7 @@ use crate::instance::state_machine::format_win32_code;
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
     #[error(
-        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on every node, or register its full path as DllName",
+        "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on every node, or unregister the type and register it with the full path",
         join_paths(.searched)
     )]
     NotFound { dll_name: String, searched: Vec<PathBuf> },

@@ -251,7 +251,7 @@ pub enum Restype {
     Register {
         /// The exact name of the type
         name: String,
-        /// The library: a .so, or a .dll for Wine
+        /// The library: a .so, or a .dll for Wine. A file that is found from the current folder gets its full path
         #[arg(long, value_name = "FILE")]
         dll: String,
         /// The display name

@@ -46,7 +46,20 @@ async fn online(session: &Session, name: &str, target: &Target) -> Result<()> {
     if let Some(node) = target_name(session, target).await? {
         check_owner(&settled, &node)?;
     }
-    check_online(&settled)
+    check_online(&with_failures(session, settled).await)
+}
+
+/// Adds the errors of a failed group's resources to the reasons why it is not online, if they can be read.
+async fn with_failures(session: &Session, mut settled: Accepted) -> Accepted {
+    if let Some(group) = settled.group.as_mut().filter(|group| group.state == "Failed") {
+        let resources = session.client.resources().await.unwrap_or_default();
+        for resource in resources.iter().filter(|resource| resource.owner_group == group.name) {
+            if let Some(error) = resource.last_error.as_ref().filter(|_| resource.state == "Failed") {
+                group.waiting.push(format!("'{}' failed: {error}", resource.name));
+            }
+        }
+    }
+    settled
 }
 
 async fn move_group(session: &Session, name: &str, target: &Target) -> Result<()> {
@@ -55,6 +68,7 @@ async fn move_group(session: &Session, name: &str, target: &Target) -> Result<()
     let Some(settled) = session.change_and_settle(session.client.move_group(name, target)).await? else {
         return Ok(());
     };
+    let settled = with_failures(session, settled).await;
     check_move(before.as_ref(), &settled, target_name(session, target).await?.as_deref())
 }
 

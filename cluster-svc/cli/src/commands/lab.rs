@@ -82,7 +82,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::Plug(cables) => set_cables(session, cables, false).await,
         Lab::CutStorage(node) => set_storage_path(session, &node.name, true).await,
         Lab::MendStorage(node) => set_storage_path(session, &node.name, false).await,
-        Lab::Site { site, nodes, witness } => change_site(session, &site, SiteAction::Place { nodes, witness }).await,
+        Lab::Site { site, nodes, witness } => place(session, &site, nodes, witness).await,
         Lab::Link(SiteLink { site, other, latency_ms, jitter_ms, loss_ppm }) => {
             let quality = LinkQuality { latency_ms, jitter_ms, loss_ppm };
             change_site(session, &site, SiteAction::Link { to: other, quality }).await
@@ -156,6 +156,23 @@ async fn set_storage_path(session: &Session, node: &str, cut: bool) -> Result<()
     let body = StorageChange { node: node.to_owned(), cut };
     let state = if cut { "cut" } else { "restored" };
     send_action(session, session.client.lab_set_storage_path(&body), &format!("Storage path of {node}: {state}.")).await
+}
+
+/// Nodes at several sites are missed by the CrossSite times, which are those of Windows also in a lab.
+async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool) -> Result<()> {
+    let before = session.client.cluster().await.ok();
+    change_site(session, site, SiteAction::Place { nodes, witness }).await?;
+    if let (Some(before), Ok(after)) = (before, session.client.cluster().await)
+        && after.detection_ms > before.detection_ms
+        && !session.json
+    {
+        session.print_text(&format!(
+            "With several sites a silent node is down after {} ms, no longer {}. The shortest that Windows allows: cluster \
+             properties CrossSiteDelay=250 CrossSiteThreshold=10",
+            after.detection_ms, before.detection_ms
+        ))?;
+    }
+    Ok(())
 }
 
 async fn change_site(session: &Session, site: &str, action: SiteAction) -> Result<()> {

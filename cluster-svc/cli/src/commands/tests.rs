@@ -198,6 +198,19 @@ fn waiting_for_a_drain_fails_if_a_group_stays_unless_it_is_forced() {
 }
 
 #[test]
+fn group_without_resources_says_why_it_is_not_online() {
+    let lines: &[&[&str]] = &[&["group", "create", "Empty"], &["group", "online", "Empty", "--wait"]];
+    let text = run_lines(&FakeBackend::new(), lines);
+    assert!(text.contains("[1] 'Empty' ended in state Offline: it has no resources"), "{text}");
+}
+
+#[test]
+fn folder_in_place_of_a_witness_is_told_how_to_become_one() {
+    let text = run_lines(&FakeBackend::new(), &[&["quorum", "set", "--file-share-witness", "/srv/share"]]);
+    assert!(text.contains("[2] ") && text.contains("--param 'SharePath=/srv/share'"), "{text}");
+}
+
+#[test]
 fn changes_print_the_resulting_state() {
     check(
         &[

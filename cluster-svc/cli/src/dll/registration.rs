@@ -9,6 +9,12 @@ use anyhow::Result;
 use super::library_info::parse_library;
 use crate::error::usage_error;
 
+/// The name under which nodes find the library: they do not look in the current folder, so a file there gets its full path.
+pub(crate) fn resolve(dll_name: String) -> String {
+    let file = std::path::absolute(&dll_name).ok().filter(|full| Path::new(&dll_name).is_relative() && full.is_file());
+    file.and_then(|full| full.into_os_string().into_string().ok()).unwrap_or(dll_name)
+}
+
 /// Checks the file if `dll_name` is a path on this computer. Returns a warning if there is none.
 ///
 /// # Errors
@@ -16,10 +22,7 @@ use crate::error::usage_error;
 pub(crate) fn check(dll_name: &str) -> Result<Option<String>> {
     let path = Path::new(dll_name);
     if !path.is_absolute() {
-        let full = std::path::absolute(path).ok().filter(|full| full.is_file());
-        let warn =
-            |full: &Path| format!("nodes do not look for {dll_name} in this folder; did you mean {}?", full.display());
-        return Ok(full.as_deref().map(warn));
+        return Ok(None);
     }
     if !path.exists() {
         return Ok(Some(format!(
@@ -34,4 +37,19 @@ pub(crate) fn check(dll_name: &str) -> Result<Option<String>> {
         return Err(usage_error(format!("{dll_name}: {problem}. Nothing was registered.")));
     }
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Tests run in the folder of their package.
+    #[test]
+    fn only_a_file_in_the_current_folder_gets_its_full_path() {
+        let full = std::env::current_dir().expect("there is a current folder").join("Cargo.toml");
+        assert_eq!(Path::new(&resolve("Cargo.toml".into())), full);
+        for name in ["clusres.dll", "src", "/no/such/library.so"] {
+            assert_eq!(resolve(name.into()), name);
+        }
+    }
 }

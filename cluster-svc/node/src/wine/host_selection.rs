@@ -49,7 +49,7 @@ pub enum HostingError {
     Wine(#[from] WineError),
     #[error(
         "the library {dll_name:?} is not there: looked for {}. Copy it to one of these places on every node, or \
-         register its full path as DllName",
+         unregister the type and register it with the full path",
         join_paths(.tried)
     )]
     DllNotFound { dll_name: String, tried: Vec<PathBuf> },

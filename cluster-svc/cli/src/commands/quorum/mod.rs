@@ -80,6 +80,15 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
     } else if account != crate::args::StorageAccount::default() {
         return Err(usage_error("an account, its key and its endpoint belong to --cloud-witness"));
     }
+    if let Some(share) = options.node_and_file_share_majority.as_deref().filter(|name| name.starts_with(['/', '\\']))
+        && session.client.resource(share).await.is_err()
+    {
+        return Err(usage_error(format!(
+            "a witness is named by its resource, not by its folder. Make one: `cluster resource create Share --group 'Cluster \
+             Group' --type 'File Share Witness' --param 'SharePath={share}'`, then `cluster resource online Share --wait` and \
+             `cluster quorum set --file-share-witness Share`"
+        )));
+    }
     let SetQuorum { node_majority, node_and_disk_majority, node_and_file_share_majority, disk_only, resource, .. } =
         options;
     let (model, resource) = match (node_majority, node_and_disk_majority, node_and_file_share_majority, disk_only) {

@@ -22,6 +22,7 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
         }
         Restype::Reload(named) => reload::reload(session, &named.name).await,
         Restype::Register { name, dll, display, looks_alive, is_alive } => {
+            let dll = crate::dll::registration::resolve(dll);
             if let Some(warning) = crate::dll::registration::check(&dll)? {
                 eprintln!("cluster: warning: {warning}");
             }

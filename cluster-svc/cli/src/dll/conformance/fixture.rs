@@ -153,7 +153,7 @@ pub(super) fn expect_status(call: &str, actual: Status, expected: &Status) -> Re
     if actual == *expected {
         Ok(())
     } else {
-        Err(anyhow!("{call} ended in {}, not in {expected:?}", describe_status(&actual)))
+        Err(anyhow!("{call} ended in {}; the state should be {expected:?}", describe_status(&actual)))
     }
 }
 

@@ -292,7 +292,7 @@ impl ClusterState {
         if self.types.contains_key(&names::fold(name)) {
             return Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!("There is already a resource type '{name}'."),
+                format!("There is already a resource type '{name}'. To give it another library, unregister it first."),
             )
             .with_fact("ResourceType", name));
         }
