@@ -165,6 +165,14 @@ fn forced_quorum_and_a_role_taken_offline_get_a_verdict() {
 }
 
 #[test]
+fn summary_names_the_losing_side_of_a_partition() {
+    // Three of five votes are a majority, and Web is on that side.
+    let cluster = Cluster::new(&THREE_NODES.replace("nodes 3", "nodes 5"), "wait 1s");
+    let answer = cluster.ask("partition n1 n2 n3 | n4 n5");
+    assert_eq!(answer.summary, "n4 and n5 drop out, no role is interrupted and quorum is kept");
+}
+
+#[test]
 fn cut_link_is_in_the_copy() {
     // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each other.
     let cluster = Cluster::new(THREE_NODES, "dynamic quorum off\ncut n1 n3");

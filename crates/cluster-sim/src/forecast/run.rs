@@ -37,6 +37,8 @@ pub(super) struct RunResult {
     pub(super) refusal: Option<String>,
     /// The nodes whose drain has failed meanwhile.
     pub(super) undrained: Vec<String>,
+    /// The nodes that had quorum, and in the end run without it.
+    pub(super) dropped_out: Vec<String>,
     /// The state of the copy before the question.
     pub(super) state_before: Option<ClusterState>,
     /// The groups that had resources before the question, by name.
@@ -97,6 +99,7 @@ pub(super) fn play(
     let asked_at = world.now;
     let (had_quorum, before) = (sweep::has_quorum(world), world.client_outages());
     let state_before = world.newest_state().cloned();
+    let had_lease = responsive_nodes(world, true);
     let mut refusal = None;
     for line in question.lines.iter().filter(|line| !line.trim().is_empty()) {
         refusal = player.play_line(line)?;
@@ -131,6 +134,8 @@ pub(super) fn play(
     let failed_before = failed_drains(state_before.as_ref());
     let mut undrained = failed_drains(world.newest_state());
     undrained.retain(|node| !failed_before.contains(node));
+    let mut dropped_out = responsive_nodes(world, false);
+    dropped_out.retain(|node| had_lease.contains(node));
     let cause = world.history().and_then(|history| only_cause(&history.incidents, asked_at));
     Ok(RunResult {
         had_quorum,
@@ -141,6 +146,7 @@ pub(super) fn play(
         cause,
         refusal,
         undrained,
+        dropped_out,
         state_before,
         groups,
     })
@@ -225,6 +231,12 @@ fn cold_start_wait(world: &World) -> Option<(Vec<Guid>, Millis)> {
     let state = world.newest_state().filter(|_| sweep::has_quorum(world))?;
     let span = state.cold_start.wait_until?.since(state.at);
     (span <= MAX_COLD_START_WAIT).then(|| (state.cold_start.waiting.iter().copied().collect(), span))
+}
+
+/// The names of the nodes whose service runs with a lease, or without one.
+fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
+    let machines = world.machines.values().filter(|m| m.is_responsive() && m.holds_lease(world.now) == has_lease);
+    machines.map(|machine| machine.name.clone()).collect()
 }
 
 fn has_failed(state: &ClusterState, group: &str) -> bool {

@@ -1,5 +1,7 @@
 //! The sentences of a forecast.
 
+use std::collections::BTreeSet;
+
 use cluster_engine::state::GroupState;
 use cluster_engine::wording::join_list;
 
@@ -65,8 +67,22 @@ pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results:
         let verb = if results.iter().all(|result| !result.undrained.is_empty()) { "fails" } else { "may fail" };
         clauses.insert(0, format!("the drain of {} {verb}", list(&result.undrained, "and")));
     }
+    clauses.splice(0..0, drop_out_clause(results));
     clauses.push(quorum.to_owned());
     list(&clauses, "and")
+}
+
+/// Which nodes are on the losing side of a partition.
+fn drop_out_clause(results: &[RunResult]) -> Option<String> {
+    let nodes: BTreeSet<&String> = results.iter().flat_map(|result| &result.dropped_out).collect();
+    let nodes: Vec<String> = nodes.into_iter().cloned().collect();
+    let verb = match nodes.len() {
+        0 => return None,
+        count if results.iter().any(|result| result.dropped_out.len() < count) => "may drop",
+        1 => "drops",
+        _ => "drop",
+    };
+    Some(format!("{} {verb} out", list(&nodes, "and")))
 }
 
 /// Where a group goes, and for how long it is away.
