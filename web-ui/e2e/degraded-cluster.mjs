@@ -120,21 +120,14 @@ await steps.step('a node that has slept through a change of the votes does not c
   await checkPage('votes-without-quorum');
 });
 
-await steps.step('the dialog that forces quorum tells of the kill, and its forecast gets a verdict', async () => {
+await steps.step('the dialog that forces quorum tells of the kill, as its what-if does', async () => {
   await go('');
   await byTestId('force-open').click();
   await expect('force-dialog', /n1 is killed and started again/);
   await savePicture(page, 'force-dialog');
   await byTestId('whatif-kill n1, force n1').click();
   await expect('headline', /^If quorum is forced on n1, .*quorum is back/);
-  await byTestId('sim-leave').click();
-  await waitForLive();
-  await byTestId('force-open').click();
-  await byTestId('force-quorum').click();
-  await expect('headline', /^Quorum is forced on n1/);
-  // Whether the times held depends on the load of this machine.
-  await expect('forecast', /The forecast (held|was wrong)/);
-  await savePicture(page, 'forced-verdict');
+  await expect('incident-step', /n1 was killed.*Quorum was forced on n1/);
 });
 
 await steps.step('the page threw no errors', () => check(problems.length === 0, problems.join(' | ')));
