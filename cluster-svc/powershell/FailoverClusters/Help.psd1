@@ -128,7 +128,7 @@
         'Size'                        = 'In megabytes.'
         'StaticAddress'               = 'Addresses such as 127.0.9.1 or 10.0.0.9/24. Those in 127.0.0.0/8 need no privileges.'
         'Storage'                     = 'Disk resources, which move into the role.'
-        'Suspend-ClusterNode -Wait'   = 'Returns when the drain has ended.'
+        'Suspend-ClusterNode -Wait'   = 'Returns when the drain has ended, and its groups are no longer pending.'
         'TargetNode'                  = 'Where the groups go.'
         'UseLocalTime'                = 'Writes local times instead of UTC.'
         'User'                        = 'The names of tokens.'

@@ -233,7 +233,10 @@ partial class SuspendClusterNodeCommand
         return Each<ClusterNode>(OrThisNode(Name), it =>
         {
             if (!Confirmed(it)) return null;
+            var hosted = Wait && (Drain || ForceDrain) ? it.All<ClusterGroup>().FindAll(group => RefersTo(group, it) == true) : [];
             Apply(it, "pause", Wait ? null : 0, new { Drain = Drain || ForceDrain, ForceDrain = (bool)ForceDrain, Target = TargetNode });
+            // A drain is completed when the groups have left. Scripts go on as if they had arrived.
+            WaitUntil($"the roles of '{it}' have arrived", null, () => !hosted.Exists(group => group.State == ClusterGroupState.Pending));
             return Wait && (Drain || ForceDrain) && it.DrainStatus == ClusterNodeDrainStatus.Failed
                 ? throw new ClusterCmdletException(ERROR_HOST_NODE_NOT_AVAILABLE, $"'{it}' is paused, but not all roles could be moved off it. `cluster events` says why.") : it;
         });
