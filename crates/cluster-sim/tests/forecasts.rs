@@ -165,6 +165,17 @@ fn forced_quorum_and_a_role_taken_offline_get_a_verdict() {
 }
 
 #[test]
+fn forced_quorum_is_judged_although_the_node_took_a_while_to_start() {
+    let mut cluster = Cluster::new(THREE_NODES, "");
+    cluster.play(&["kill n1 n2", "wait 10s"]);
+    let lines = vec!["kill n3".to_owned(), "force n3".to_owned()];
+    let question = Question { lines, runs: Some(4), ..Question::default() };
+    let answer = forecast::forecast(&cluster.copy(), &question).expect("a forecast");
+    cluster.play(&["wait 1s", "kill n3", "wait 2s", "force n3", "wait 130s"]);
+    assert_eq!(cluster.judge(&answer).map(|verdict| verdict.kind), Some(VerdictKind::Held), "{answer:?}");
+}
+
+#[test]
 fn summary_names_the_losing_side_of_a_partition() {
     // Three of five votes are a majority, and Web is on that side.
     let cluster = Cluster::new(&THREE_NODES.replace("nodes 3", "nodes 5"), "wait 1s");

@@ -18,6 +18,8 @@ const TOLERANCE_MS: u64 = 300;
 const LEAD_MS: u64 = 100;
 /// Causes this close together count as one, since a lab injects them one after the other.
 const JOIN_MS: u64 = 1_000;
+/// The same where quorum is forced, for which a lab has to end a node's processes and start them again.
+const FORCED_JOIN_MS: u64 = 10_000;
 /// A forecast says where a group comes online that is not, but not when. That may take this much longer than in the simulator,
 /// whose services start at once.
 const START_ALLOWANCE_MS: u64 = 5_000;
@@ -73,14 +75,14 @@ struct ActualOutcome {
 
 impl Cause {
     pub(super) fn of(incident: &Incident) -> Cause {
-        Cause { kind: incident.kind, title: incident.title.clone(), actions: actions(incident, incident.from) }
+        Cause { kind: incident.kind, title: incident.title.clone(), actions: actions(incident, incident.from, JOIN_MS) }
     }
 
     /// Whether this is what began at `from`, as the first thing of the incident or later.
-    fn matches(&self, incident: &Incident, from: u64) -> bool {
+    fn matches(&self, incident: &Incident, from: u64, join_ms: u64) -> bool {
         match from == incident.from {
             true => self.kind == incident.kind && self.title == incident.title,
-            false => self.kind != IncidentKind::Moved && self.actions == actions(incident, from),
+            false => self.kind != IncidentKind::Moved && self.actions == actions(incident, from, join_ms),
         }
     }
 }
@@ -95,10 +97,11 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
     let is_same_state = changed_at.is_none_or(|at| at + LEAD_MS >= from)
         && history.from <= forecast.time
         && !has_changed(history, forecast.time, from.saturating_sub(LEAD_MS));
-    if !is_same_state || !forecast.cause.as_ref()?.matches(incident, from) {
+    let join_ms = if forecast.lines.iter().any(|line| line.starts_with("force ")) { FORCED_JOIN_MS } else { JOIN_MS };
+    if !is_same_state || !forecast.cause.as_ref()?.matches(incident, from, join_ms) {
         return None;
     }
-    let next_cause = next_cause(history, incident, from);
+    let next_cause = next_cause(history, incident, from, join_ms);
     let until = next_cause.map_or(history.to, |at| at.saturating_sub(1));
     let allowance_ms = if forecast.groups.iter().any(|group| group.from.is_none()) { START_ALLOWANCE_MS } else { 0 };
     let due = from + forecast.duration_ms + tolerance_ms(forecast.duration_ms) + allowance_ms;
@@ -184,11 +187,11 @@ fn has_changed(history: &History, after: u64, before: u64) -> bool {
 }
 
 /// When somebody next did something to the cluster, after what began at `from`.
-fn next_cause(history: &History, incident: &Incident, from: u64) -> Option<u64> {
+fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -> Option<u64> {
     let is_repair = incident.steps.iter().any(|step| step.at == from && step.phase == IncidentPhase::Repair);
     let is_later = |step: &&IncidentStep| {
         let is_opposite = (step.phase == IncidentPhase::Repair) != is_repair;
-        step.at > from + if is_opposite { 0 } else { JOIN_MS }
+        step.at > from + if is_opposite { 0 } else { join_ms }
     };
     // A repair may belong to an earlier incident that still lasts.
     let so_far = history.incidents.iter().filter(|other| other.number <= incident.number);
@@ -218,8 +221,8 @@ fn is_deliberate(incident: &Incident, step: &IncidentStep) -> bool {
 }
 
 /// The sentences of the action at this time, and of the deliberate ones that come with it.
-fn actions(incident: &Incident, from: u64) -> Vec<String> {
-    let steps = incident.steps.iter().filter(|step| is_action(step) && (from..=from + JOIN_MS).contains(&step.at));
+fn actions(incident: &Incident, from: u64, join_ms: u64) -> Vec<String> {
+    let steps = incident.steps.iter().filter(|step| is_action(step) && (from..=from + join_ms).contains(&step.at));
     steps.filter(|step| step.at == from || is_deliberate(incident, step)).map(|step| step.text.to_string()).collect()
 }
 
