@@ -76,6 +76,9 @@ fn client_notices_entries_that_vanish_or_are_repeated() {
     std::fs::write(&path, format!("{}{}", lines[3], lines[3..].concat())).unwrap();
     lab.post_and_wait("/groups/Ledger/online", json!({}));
     lab.wait_until("/lab/client", |client| client["Lost"] == 3 && client["Duplicated"] == 1);
+    // It names its role as the cluster does.
+    lab.request_ok("PATCH", "/groups/Ledger", json!({ "Name": "Books" }));
+    lab.wait_until("/lab/client", |client| client["Group"] == "Books");
     lab.shutdown();
 }
 

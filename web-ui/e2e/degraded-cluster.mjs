@@ -78,6 +78,13 @@ await steps.step('a failed role has its button under the headline, and there is 
   check((await textOf(byTestId('tolerance'))) === '', await textOf(byTestId('tolerance')));
   await byTestId('retry-Web').click();
   await expect('headline', /^All well$/);
+  // A button that goes away while it shows its command takes that with it.
+  await page.mouse.move(0, 0);
+  await run('node', 'pause', 'n2');
+  await byTestId('headline-resume-n2').focus();
+  await expect('command', /^cluster node resume n2$/);
+  await run('node', 'resume', 'n2');
+  await expect('command', /^cluster group online Web$/);
 });
 
 await steps.step('roles that wait on paused nodes are counted alike, and the headline resumes the nodes', async () => {

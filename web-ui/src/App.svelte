@@ -58,6 +58,7 @@
     untrack(() => importedFiles.names !== null && importedFiles.close());
     // Only the board has the handle that leads back to the present.
     if (untrack(() => page?.section) !== 'Board') cluster.rewoundTo = null;
+    ui.commandPreview = null;
     scrollTo(0, 0);
     if (document.activeElement === document.body) main.focus({ preventScroll: true });
   });

@@ -92,6 +92,11 @@ const CASES: Case[] = [
     requests: ['POST /resources/IP/offline?wait=60 {}', 'POST /resources/IP/online {}'],
   },
   {
+    action: actions.restartForNewProperties('Web IP'),
+    command: 'cluster resource restart "Web IP"',
+    requests: ['POST /resources/Web%20IP/offline?wait=60 {}', 'POST /resources/Web%20IP/online {}'],
+  },
+  {
     action: actions.setResourceProperty('IP', 'RestartThreshold', 3),
     command: 'cluster resource set IP RestartThreshold=3',
     requests: ['PATCH /resources/IP {"Properties":{"RestartThreshold":3}}'],

@@ -11,7 +11,7 @@ use cluster_api::Time;
 use cluster_node::clock::Clock;
 use cluster_view::lab_client::{ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt};
 use cluster_view::rfc3339;
-use tokio::time::MissedTickBehavior;
+use tokio::time::{Instant, MissedTickBehavior};
 
 use super::lab_state::LabState;
 
@@ -23,10 +23,16 @@ const READ_BACK_ENTRIES: u64 = 10;
 /// Ten minutes of requests.
 const MAX_REQUESTS: usize = 12_000;
 const MAX_OUTAGES: usize = 100;
+/// How often the name of the server's group is looked up while somebody asks, and how long that may delay the answer.
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A running client.
 pub(super) struct LedgerClient {
-    group: &'static str,
+    /// The resource that answers at `url`.
+    server: &'static str,
+    /// The name of its group, which may be renamed, and when that was last looked up.
+    group: Mutex<(String, Option<Instant>)>,
     url: String,
     log: Mutex<RequestLog>,
 }
@@ -100,16 +106,33 @@ impl ReadBack {
 }
 
 impl LedgerClient {
-    /// Starts writing to the server of `group` at `url`, until the process ends.
-    pub(super) fn spawn(group: &'static str, url: String) -> Result<Arc<LedgerClient>, reqwest::Error> {
+    /// Starts writing to the resource `server` of `group` at `url`, until the process ends.
+    pub(super) fn spawn(group: &str, server: &'static str, url: String) -> Result<Arc<LedgerClient>, reqwest::Error> {
         let http = reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()?;
-        let client = Arc::new(LedgerClient { group, url, log: Mutex::default() });
+        let group = Mutex::new((group.to_owned(), None));
+        let client = Arc::new(LedgerClient { server, group, url, log: Mutex::default() });
         tokio::spawn(Arc::clone(&client).run(http));
         Ok(client)
     }
 
     fn log(&self) -> MutexGuard<'_, RequestLog> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn group(&self) -> MutexGuard<'_, (String, Option<Instant>)> {
+        self.group.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The name stays as it is if no node tells in time.
+    async fn look_up_group(&self, lab: &LabState) {
+        if self.group().1.is_some_and(|at| at.elapsed() < LOOKUP_INTERVAL) {
+            return;
+        }
+        self.group().1 = Some(Instant::now());
+        let lookup = async { lab.rest.resource(self.server).await.ok() };
+        if let Ok(Some(resource)) = tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await {
+            self.group().0 = resource.owner_group;
+        }
     }
 
     async fn run(self: Arc<Self>, http: reqwest::Client) {
@@ -148,7 +171,7 @@ impl LedgerClient {
         let first_number = log.acknowledged + log.failed + 1 - log.requests.len() as u64;
         let requests = (first_number..).zip(&log.requests).skip_while(|(number, _)| *number <= after);
         ClientView {
-            group: self.group.to_owned(),
+            group: self.group().0.clone(),
             url: self.url.clone(),
             interval_ms: INTERVAL_MS,
             acknowledged: log.acknowledged,
@@ -173,7 +196,9 @@ pub(super) async fn get(
     State(lab): State<Arc<LabState>>,
     Query(query): Query<BTreeMap<String, u64>>,
 ) -> Json<Option<ClientView>> {
-    Json(lab.ledger_client.get().map(|client| client.view(query.get("after").copied().unwrap_or(0))))
+    let Some(client) = lab.ledger_client.get() else { return Json(None) };
+    client.look_up_group(&lab).await;
+    Json(Some(client.view(query.get("after").copied().unwrap_or(0))))
 }
 
 #[cfg(test)]

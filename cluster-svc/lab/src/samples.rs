@@ -129,7 +129,8 @@ pub(super) async fn create(lab: &LabState) -> Result<Vec<String>, SampleError> {
     remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
     match server_address(lab, LEDGER_SERVER).await {
         Some(address) if reserve(lab, address) => {
-            drop(lab.ledger_client.set(LedgerClient::spawn(LEDGER, format!("http://{address}/entries"))?));
+            let client = LedgerClient::spawn(LEDGER, LEDGER_SERVER, format!("http://{address}/entries"))?;
+            drop(lab.ledger_client.set(client));
         }
         Some(address) => remarks.push(format!("No client runs. {}", conflict(LEDGER_SERVER, address))),
         None => remarks.push(format!("No client runs, because the resource {LEDGER_SERVER} was deleted or changed.")),

@@ -14,12 +14,14 @@
   import { spanAt, type Headline } from '../timeline/history';
   import { replayIncident } from '../timeline/incident-replay';
   import ActionButton from '../ui/ActionButton.svelte';
-  import { formatTime } from '../ui/format';
+  import { formatCount, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import { nodeStatus } from '../ui/pages/status';
   import { describeDamage, isVerifiedAfterOutage } from './client-results';
   import { labClient } from './lab-client.svelte';
 
+  /** How many roles of a forecast are told under its headline. */
+  const MAX_FORECAST_ROLES = 2;
   /** The client's counts are of the present. */
   const client = $derived(sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results);
   const unknown = (Title: string, Text: string): Headline => ({
@@ -82,7 +84,11 @@
   <HeadlineText view={timeline} {headline} heading="h1" isForecast={sim.headline !== null}>
     {#snippet more()}
       {#if sim.headline?.text === ''}
-        {#each sim.forecast?.Groups.slice(0, 2) ?? [] as group (group.Name)}<ForecastSentence {group} />{' '}{/each}
+        {@const groups = sim.forecast?.Groups ?? []}
+        {#each groups.slice(0, MAX_FORECAST_ROLES) as group (group.Name)}<ForecastSentence {group} />{' '}{/each}
+        {#if groups.length > MAX_FORECAST_ROLES}
+          The forecast below has {formatCount(groups.length - MAX_FORECAST_ROLES, 'more role')}.
+        {/if}
       {/if}
       {#if hasLostNothing}The client of {client?.Group} <b>lost nothing</b>.{/if}
     {/snippet}
