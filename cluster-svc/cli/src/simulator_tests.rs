@@ -258,7 +258,7 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
             NodeStatus::Up | NodeStatus::Paused => holds(Condition::Node { node, state: format!("{state:?}") }),
             NodeStatus::Down | NodeStatus::NoQuorum => holds(Condition::Quorum { node, has_quorum: false }),
             NodeStatus::Evicted | NodeStatus::Quarantined => !holds(Condition::Node { node, state: "Up".to_owned() }),
-            NodeStatus::Joining | NodeStatus::InGrace | NodeStatus::Frozen => continue,
+            NodeStatus::Joining | NodeStatus::Leaving | NodeStatus::InGrace | NodeStatus::Frozen => continue,
             NodeStatus::Unknown => false,
         };
         results.push(agrees.then_some(()).ok_or(format!("{} is not {state:?}", lane.name)));

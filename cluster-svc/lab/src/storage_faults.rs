@@ -48,6 +48,8 @@ impl LabState {
         }
         let path = run_dir.join(CUT_FILE);
         let marked = private_files::create_dir(&run_dir).and_then(|()| storage.set_cut(cut));
+        // Before the disks go, which takes time and makes resources fail.
+        self.record_cuts();
         marked.and_then(|()| self.mounts_of(name).set_cut(cut)).map_err(|error| {
             let text = format!("{}: {error}; the storage path of {name} is as it was", path.display());
             Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Node", name)

@@ -184,6 +184,18 @@ fn summary_names_the_losing_side_of_a_partition() {
 }
 
 #[test]
+fn role_that_stays_down_when_quorum_comes_back_is_named() {
+    let mut cluster = Cluster::new("nodes 3\ngroup Web on n1\nresource App in Web possible n1\n", "");
+    cluster.play(&["kill n1 n2", "wait 10s"]);
+    let answer = cluster.ask("start n2");
+    assert_eq!(answer.summary, "Web cannot start and quorum is back");
+    assert!(answer.groups[0].text.starts_with("Web stays down: "), "{answer:?}");
+    cluster.play(&["wait 1s", "start n2", "wait 20s"]);
+    let verdict = cluster.judge(&answer).expect("it has happened");
+    assert_eq!(verdict.happened, ["Web did not come back by itself.", "Quorum came back."]);
+}
+
+#[test]
 fn cut_link_is_in_the_copy() {
     // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each other.
     let cluster = Cluster::new(THREE_NODES, "dynamic quorum off\ncut n1 n3");

@@ -46,6 +46,7 @@ export const NODE_STYLES: Record<NodeStatus, StatusStyle> = {
   Up: { label: 'Up', icon: 'check', shape: 'solid' },
   Paused: { label: 'Paused', icon: 'pause', shape: 'solid' },
   Joining: { label: 'Joining', icon: 'dots', shape: 'outline' },
+  Leaving: { label: 'Leaving', icon: 'dots', shape: 'outline' },
   Quarantined: { label: 'Quarantined', icon: 'cross', shape: 'outline', isBad: true },
   InGrace: { label: 'No majority', icon: 'dots', shape: 'outline', isBad: true },
   NoQuorum: { label: 'No quorum', icon: 'pause', shape: 'outline', isBad: true },

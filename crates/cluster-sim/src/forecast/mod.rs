@@ -65,7 +65,7 @@ pub struct Forecast {
     pub quorum: QuorumForecast,
     /// Why the cluster would not carry out an operation.
     pub refusal: Option<String>,
-    /// The groups that stop, start or move in any run, by name.
+    /// The groups that stop, start or move in any run, or stay down although quorum comes back; by name.
     pub groups: Vec<GroupForecast>,
     /// The groups that stay online where they are.
     pub unaffected: Vec<String>,
@@ -196,9 +196,13 @@ pub fn forecast_worlds(
         results.push(run::play(new_world(seed.into())?, copy, question, seed == 1)?);
     }
     let (mut groups, mut unaffected) = (Vec::new(), Vec::new());
+    // Then all roles are expected back, so those that stay down are worth a sentence.
+    let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
         let of_runs: Vec<&GroupResult> = results.iter().filter_map(|result| result.groups.get(name)).collect();
-        if of_runs.iter().any(|group| group.from != group.to || group.outage.is_some()) {
+        if of_runs.iter().any(|group| group.from != group.to || group.outage.is_some())
+            || is_quorum_back && first.is_wanted
+        {
             groups.push(GroupForecast::new(name, &of_runs, &copy.conditions));
         } else if first.from.is_some() {
             unaffected.push(name.clone());

@@ -53,6 +53,8 @@ pub(super) struct GroupResult {
     pub(super) outage: Option<OutageSample>,
     /// Its state in the end; `None` if it was deleted.
     pub(super) state: Option<GroupState>,
+    /// In the end it should be online.
+    pub(super) is_wanted: bool,
     /// A resource of it had failed before the question.
     pub(super) had_failed: bool,
     /// After a start of the cluster it waited in vain for its preferred node.
@@ -125,11 +127,16 @@ pub(super) fn play(
         };
         let resources = state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
         let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
-        let obstacle = world.newest_state().filter(|_| has_quorum).and_then(|state| obstacle(state, &name));
-        let group = world.newest_state().and_then(|state| state.find_group(&name));
-        let has_waited = group.is_some_and(|group| waited.contains(&group.id));
+        let group = world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
+        let is_wanted = group.is_some_and(|(state, id)| state.resources_of(id).any(|each| state.is_wanted(each)));
+        let reasons = group.filter(|_| has_quorum && is_wanted).map(|(state, id)| state.group_offline_reasons(id));
+        let obstacle = reasons.into_iter().flatten().next();
+        let has_waited = group.is_some_and(|(_, id)| waited.contains(&id));
         let (from, to) = (before.node, after.node);
-        groups.insert(name, GroupResult { from, to, outage, state, had_failed, has_waited, obstacle, resources });
+        groups.insert(
+            name,
+            GroupResult { from, to, outage, state, is_wanted, had_failed, has_waited, obstacle, resources },
+        );
     }
     let failed_before = failed_drains(state_before.as_ref());
     let mut undrained = failed_drains(world.newest_state());
@@ -241,13 +248,6 @@ fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
 
 fn has_failed(state: &ClusterState, group: &str) -> bool {
     state.find_group(group).is_some_and(|group| state.group_state(group.id) == GroupState::Failed)
-}
-
-/// The first reason for which a group that is wanted online is not started.
-fn obstacle(state: &ClusterState, group: &str) -> Option<String> {
-    let id = state.find_group(group)?.id;
-    state.resources_of(id).find(|resource| state.is_wanted(resource))?;
-    state.group_offline_reasons(id).into_iter().next()
 }
 
 /// The nodes whose drain has failed.

@@ -38,9 +38,10 @@ pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results:
         QuorumForecast::Interrupted => "quorum is lost for a moment",
     };
     let (mut stopping, mut moving, mut restarting, mut starting) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let mut at_risk = Vec::new();
+    let (mut at_risk, mut staying_down) = (Vec::new(), Vec::new());
     for group in groups {
         let list = match () {
+            () if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) => &mut staying_down,
             () if group.from.is_none() => &mut starting,
             () if group.may_end_on(None) && group.to.len() > 1 => &mut at_risk,
             () if group.may_end_on(None) => &mut stopping,
@@ -57,6 +58,9 @@ pub(super) fn summary(quorum: QuorumForecast, groups: &[GroupForecast], results:
             count => format!("{count} roles {verb}"),
         })
         .collect();
+    if !staying_down.is_empty() {
+        clauses.push(format!("{} cannot start", list(&staying_down, "and")));
+    }
     if !at_risk.is_empty() {
         clauses.insert(0, format!("{} may stop", list(&at_risk, "and")));
     }
@@ -96,6 +100,8 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
     if nodes.is_empty() {
         let end = match results[0].state {
             None => "is deleted",
+            Some(GroupState::Failed) if group.from.is_none() => "fails to start",
+            Some(_) if group.from.is_none() => "stays down",
             Some(GroupState::Failed) => "fails and does not come back",
             Some(GroupState::PartialOnline) => "stays partly offline",
             Some(GroupState::Online | GroupState::Offline | GroupState::Pending) => "stops and does not come back",

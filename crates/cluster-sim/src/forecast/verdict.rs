@@ -4,7 +4,8 @@
 //! had, and nothing has changed in between. The cause may also have joined an incident that had begun shortly before.
 
 use cluster_view::history::{
-    History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumStatus, RoleLane, RoleStatus,
+    History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumSpan, QuorumStatus, RoleLane,
+    RoleStatus,
 };
 use cluster_view::simulation::Conditions;
 use serde::{Deserialize, Serialize};
@@ -145,7 +146,7 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
         reasons.push(format!("It assumed that {} stays down.", lane.name));
     }
     if is_over || is_overdue {
-        happened.extend(describe_quorum(quorum, incident).map(str::to_owned));
+        happened.extend(describe_quorum(history, quorum, from, until).map(str::to_owned));
     }
     if is_wrong && reasons.is_empty() {
         reasons.push("None of its assumptions is known to have failed: see what it left out.".to_owned());
@@ -230,9 +231,15 @@ fn tolerance_ms(ms: u64) -> u64 {
     TOLERANCE_MS.max(ms / 10)
 }
 
-fn describe_quorum(status: QuorumStatus, incident: &Incident) -> Option<&'static str> {
+/// What became of quorum between two times; `status` is that at the second.
+fn describe_quorum(history: &History, status: QuorumStatus, from: u64, until: u64) -> Option<&'static str> {
+    let is_loss = |span: &&QuorumSpan| span.state == QuorumStatus::Lost && span.to >= from && span.from <= until;
+    let lost_at = history.quorum.iter().find(is_loss).map(|span| span.from);
+    let was_lost_before = lost_at.is_some_and(|at| at < from);
     match status {
-        QuorumStatus::Kept | QuorumStatus::Forced if incident.is_quorum_lost => Some("Quorum was lost, and came back."),
+        QuorumStatus::Kept | QuorumStatus::Forced if was_lost_before => Some("Quorum came back."),
+        QuorumStatus::Lost if was_lost_before => Some("There was still no quorum."),
+        QuorumStatus::Kept | QuorumStatus::Forced if lost_at.is_some() => Some("Quorum was lost, and came back."),
         QuorumStatus::Kept | QuorumStatus::Forced => Some("Quorum was kept."),
         QuorumStatus::Lost => Some("Quorum was lost."),
         QuorumStatus::InGrace | QuorumStatus::Unknown => None,
@@ -279,10 +286,10 @@ impl ActualOutcome {
 
     fn describe(&self, name: &str, forecast: Option<&GroupForecast>) -> String {
         let Some(node) = &self.node else {
-            return format!("{name} {}.", if self.is_offline { "is offline" } else { "has not come back" });
+            return format!("{name} {}.", if self.is_offline { "went offline" } else { "did not come back by itself" });
         };
         if self.away_ms == 0 {
-            return format!("{name} runs on {node}, and was not interrupted.");
+            return format!("{name} ran on {node}, and was not interrupted.");
         }
         let miss = match forecast.and_then(|group| group.outage.as_ref()) {
             Some(range) if self.away_ms > range.max_ms => {

@@ -168,10 +168,29 @@ fn role_that_was_away_already_is_told_with_the_fault_that_moves_it() {
     let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
     assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", ""));
     assert!(death.summary.starts_with("Web moved to n"), "{}", describe(&history));
-    for incident in [failure, death] {
-        let last = incident.steps.last().expect("it has steps").text.to_string();
-        assert!(last.starts_with("Web was online again"), "{}", describe(&history));
-    }
+    // The length of its outage belongs to the incident that began it.
+    let has_return = |steps: &[IncidentStep]| steps.iter().any(|step| step.label == "Web is back");
+    assert!(has_return(&failure.steps) && !has_return(&death.steps), "{}", describe(&history));
+}
+
+#[test]
+fn title_does_not_join_one_fault_with_the_roles_of_another() {
+    let Run { history, .. } = play_checked(
+        "nodes 5\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\nkill n5\nafter 10s\nfreeze n1\nafter 10s\n",
+    );
+    assert_eq!(history.headlines.last().expect("there is one").title, "n5 is down. Everything runs.");
+    let Run { history, .. } = play("evict n1\nafter 10s");
+    let now = history.headlines.last().expect("there is one").text.to_string();
+    assert!(now.contains("Last outage: Web") && !now.contains("It was away"), "{now}");
+}
+
+#[test]
+fn role_that_no_node_can_host_is_not_said_to_have_moved() {
+    let Run { history, .. } = play_checked(
+        "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\nkill n1\nafter 10s\n",
+    );
+    assert_eq!(history.incidents[0].summary, "no node could host Web");
+    assert!(headline(&history, 10_000).text.to_string().contains("No node can host Web."), "{}", describe(&history));
 }
 
 #[test]
@@ -299,6 +318,7 @@ fn preemption_is_a_step_of_the_failover_that_needs_it() {
 fn stop_of_the_cluster_removes_nobody() {
     let Run { history, .. } = play_checked("nodes 2\ndisk Q\nquorum node and disk Q\nbegin\nstop cluster\nafter 3s\n");
     assert_eq!(titles(&history), ["n1 and n2 were stopped"]);
+    assert!(["n1", "n2"].iter().all(|node| !node_states(&history, node).contains(&NodeStatus::Joining)));
     assert!(!steps(&history).iter().any(|step| step.contains("removed")), "{}", describe(&history));
 }
 

@@ -155,6 +155,9 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
     if let Some(rest) = sentence.strip_prefix("A resource of ").or(sentence.strip_prefix("Resources of ")) {
         return Some(Subject::before(rest, &["has failed", "have failed"])?.is_among(named(&Role::serves)));
     }
+    if let Some(names) = sentence.strip_prefix("No node can host ") {
+        return Some(Subject(names).is_among(named(&|role| !role.serves())));
+    }
     let is_orphan =
         |role: &Role| moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name));
     if let Some(rest) = sentence.strip_prefix("Whether ") {

@@ -263,9 +263,8 @@ impl StepCheck<'_> {
             let (node, length) = rest.split_once(", after ")?;
             let mut outages = self.history.roles.iter().flat_map(|lane| &lane.outages);
             let is_meant = |outage: &cluster_view::history::Outage| {
-                // The end of an outage is also told by a later incident that has moved its role.
                 let ends_here = outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
-                outage.incident <= self.incident.number
+                outage.incident == self.incident.number
                     && ends_here
                     && length.ends_with(&format_duration(outage.length(0)))
             };
@@ -274,6 +273,8 @@ impl StepCheck<'_> {
             );
         } else if let Some((_, length)) = Subject::around(sentence, &["had been offline for"]) {
             return Some(has_been_offline(self.history, length, self.end));
+        } else if let Some(names) = sentence.strip_prefix("No node can host ") {
+            return Some(Subject(names).is_among(that_were(&|role| !role.serves())));
         } else if let Some(subject) = Subject::before(sentence, &["stayed there"]) {
             let is_paused =
                 |name: &String| truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused));

@@ -84,6 +84,7 @@ fn is_node_true(status: NodeStatus, node: Option<&Node>) -> bool {
         NodeStatus::Up => node.is_up() && !node.is_paused(),
         NodeStatus::Paused => node.is_up() && node.is_paused(),
         NodeStatus::Joining => is_running && !node.is_up(),
+        NodeStatus::Leaving => is_running && !node.is_up() && node.is_leaving,
         NodeStatus::Quarantined => {
             is_running && !node.is_up() && node.member.is_some_and(|member| member.is_quarantined)
         }

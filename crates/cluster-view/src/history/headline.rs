@@ -77,7 +77,6 @@ impl Fold {
     }
 
     fn headline_with_quorum(&self, votes: &Votes, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
-        let recovery = self.recovery().filter(|_| of_roles.is_empty());
         let mut general = self.quorum_problems(votes);
         general.extend(of_nodes);
         general.extend(self.link_problems());
@@ -88,6 +87,7 @@ impl Fold {
         };
         // The title has the worst about the cluster and the worst about its roles.
         general.sort_by_key(|(_, is_alarm)| !is_alarm);
+        let recovery = general.first().filter(|_| of_roles.is_empty()).and_then(|(first, _)| self.recovery(first));
         let mut general = general.into_iter().map(|(sentence, _)| sentence);
         let mut of_roles = of_roles.into_iter().map(|(sentence, _)| sentence);
         let is_short = votes.present.len() < votes.needed();
@@ -99,7 +99,7 @@ impl Fold {
             (first, second) => first.into_iter().chain(second).collect(),
         };
         let mut sentences: Vec<Text> = length.clone().into_iter().chain(general).chain(of_roles).collect();
-        sentences.extend(self.describe_paused_owners());
+        sentences.extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
         sentences.push(self.describe_counts());
         sentences.extend(describe_spare_votes(votes));
@@ -176,6 +176,7 @@ impl Fold {
             (NodeStatus::Quarantined, "is in quarantine", "are in quarantine", true),
             (NodeStatus::InGrace, "has no contact with a majority", "have no contact with a majority", false),
             (NodeStatus::Joining, "has not joined yet", "have not joined yet", false),
+            (NodeStatus::Leaving, "is leaving the cluster", "are leaving the cluster", false),
             (NodeStatus::Paused, "is paused", "are paused", false),
         ];
         let problem = |(status, one, many, is_alarm)| {
@@ -242,6 +243,12 @@ impl Fold {
         let mut owners = self.with_status(RoleStatus::Away).filter_map(|id| self.roles.get(id)?.node());
         let is_paused = |name: &String| self.nodes.get(name).and_then(NodeTrack::status) == Some(NodeStatus::Paused);
         owners.any(is_paused).then(|| text!("*A paused node starts no role until it is resumed.*"))
+    }
+
+    fn describe_roles_without_host(&self) -> Option<Text> {
+        let ids =
+            self.with_status(RoleStatus::Away).filter(|id| self.roles.get(*id).is_some_and(RoleTrack::has_no_host));
+        self.about(ids, "*No node can host {}.*", "*No node can host {}.*")
     }
 
     fn describe_unknown_nodes(&self) -> Option<Text> {
@@ -323,9 +330,16 @@ impl Fold {
     }
 
     /// If the last outage came from a node that is still in trouble: that its roles are back, and how long that took.
-    fn recovery(&self) -> Option<(Text, Text)> {
+    /// That follows `problem` in the title, so it is left out if that is about another fault.
+    fn recovery(&self, problem: &Text) -> Option<(Text, Text)> {
         let (last_name, last) = self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
-        self.nodes.values().find(|node| node.incident == Some(last.incident))?;
+        let is_cause = |node: &NodeTrack| node.incident == Some(last.incident);
+        self.nodes.values().find(|node| is_cause(node) && node.status() != Some(NodeStatus::Evicted))?;
+        let named =
+            || problem.0.iter().filter(|part| part.names.is_some()).filter_map(|part| self.nodes.get(&part.text));
+        if named().any(NodeTrack::is_unhealthy) && !named().any(is_cause) {
+            return None;
+        }
         let ended = &self.incidents.get(last.incident)?.ended;
         let longest = ended.values().max_by_key(|outage| outage.length(0))?;
         let is_still_there = |track: &RoleTrack| {

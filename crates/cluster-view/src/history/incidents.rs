@@ -75,6 +75,8 @@ pub(super) struct Item {
     pub(super) is_preferred: bool,
     /// `node` is paused.
     pub(super) is_paused: bool,
+    /// `node` is not, but cannot host the role, nor can any other.
+    pub(super) has_no_host: bool,
     pub(super) why: Vec<String>,
     pub(super) cuts: Option<Box<Cuts>>,
     pub(super) votes: Option<Votes>,

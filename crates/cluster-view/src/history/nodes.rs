@@ -143,7 +143,12 @@ impl NodeTrack {
         let member = self.member.as_ref();
         let up = if self.is_paused() { NodeStatus::Paused } else { NodeStatus::Up };
         let is_quarantined = member.is_some_and(|member| member.is_quarantined);
-        let joining = if is_quarantined { NodeStatus::Quarantined } else { NodeStatus::Joining };
+        // What it is if it runs and is no member.
+        let joining = match () {
+            () if is_quarantined => NodeStatus::Quarantined,
+            () if self.current_report().is_some_and(|report| report.is_leaving) => NodeStatus::Leaving,
+            () => NodeStatus::Joining,
+        };
         let phase = self.phase();
         let is_removed = member.is_some_and(|member| member.state != MemberState::Up)
             && self.report.as_ref().is_some_and(|report| report.lineage == lineage);

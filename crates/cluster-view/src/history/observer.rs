@@ -293,6 +293,9 @@ fn stop_reason(state: &ClusterState, group: &Group) -> Option<StopReason> {
     if let Some(preemptor) = state.capacity.preempted.get(&group.id).and_then(|id| state.groups.get(id)) {
         return Some(StopReason::Preempted { by: preemptor.config.name.clone() });
     }
+    if group.awaits_host {
+        return Some(StopReason::NoHost);
+    }
     let is_wanted = |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
     let is_running = |resource: &&Resource| activity(resource.state) != Activity::Stopped && state.is_wanted(resource);
     state.resources_of(group.id).filter(is_running).find_map(|resource| {

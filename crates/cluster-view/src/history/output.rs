@@ -83,6 +83,8 @@ pub enum NodeStatus {
     Paused,
     /// Its service runs and is not a member yet.
     Joining,
+    /// Its service is stopping, and is no member any more.
+    Leaving,
     /// It runs and may not join, because it has left too often.
     Quarantined,
     /// It has no contact with a majority, and keeps its roles running for now.

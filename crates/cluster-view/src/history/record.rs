@@ -168,6 +168,8 @@ pub enum StopReason {
     Preempted { by: String },
     /// A resource needs one of these providers, and none is wanted online.
     NoProvider { dependent: String, providers: Vec<String> },
+    /// No node that is up can host it, so its owner does not start it.
+    NoHost,
 }
 
 /// A resource in the replicated state.

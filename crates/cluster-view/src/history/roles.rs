@@ -33,7 +33,7 @@ pub(super) struct RoleTrack {
     is_reassigned: bool,
     /// The incident that is stopping it, or has.
     incident: Option<u64>,
-    /// During an outage: the later incident that has moved it, and tells what becomes of it.
+    /// During an outage: the later incident that has moved it, and tells the further attempts to start it.
     later_incident: Option<u64>,
     /// It was taken offline while it served, and does not serve again yet.
     offline: Option<OfflineRequest>,
@@ -112,6 +112,10 @@ impl RoleTrack {
         self.later_incident.or(self.open_outage().map(|outage| outage.incident)).or(self.incident)
     }
 
+    pub(super) fn has_no_host(&self) -> bool {
+        self.stop_reason == Some(StopReason::NoHost)
+    }
+
     /// Whether it should serve.
     fn is_wanted(&self, role: &Role) -> bool {
         role.resources.iter().any(|resource| resource.is_wanted && self.counts(resource))
@@ -138,6 +142,7 @@ impl RoleTrack {
                 let unwanted = if providers.len() == 1 { "which is not" } else { "none of which is" };
                 Some(format!("{dependent} depends on {}, {unwanted} wanted online", providers.join(" or ")))
             }
+            Some(StopReason::NoHost) => Some("no node can host it".to_owned()),
             None => self.moving.map(|_| "a move to another node had begun".to_owned()),
         }
     }
@@ -430,10 +435,12 @@ impl Fold {
         why.extend(role.reasons.iter().filter(|reason| !why.contains(reason)).cloned().collect::<Vec<_>>());
         let Some(number) = track.current_incident() else { return };
         track.is_reassigned = true;
+        let is_paused = role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused);
         let item = Item {
             node: role.owner.clone().unwrap_or_default(),
             is_preferred: role.is_owner_preferred,
-            is_paused: role.owner.as_ref().and_then(|owner| self.nodes.get(owner)).is_some_and(NodeTrack::is_paused),
+            is_paused,
+            has_no_host: !is_paused && role.stop_reason == Some(StopReason::NoHost) && track.open_outage().is_some(),
             why,
             ..Item::named(&role.name)
         };
@@ -611,10 +618,7 @@ impl Fold {
         }
         self.incidents.end_outage(&track.name, outage);
         let kind = if after.status.is_serving() { StepKind::Back } else { StepKind::TakenOffline };
-        let item = Item { outage: Some(outage.clone()), ..item };
-        for number in BTreeSet::from([outage.incident, number]) {
-            self.incidents.add(number, self.now, kind, item.clone());
-        }
+        self.incidents.add(outage.incident, self.now, kind, Item { outage: Some(outage.clone()), ..item });
         (self.counts.last_outage, self.counts.last_offline) = (Some((track.name.clone(), outage.clone())), None);
     }
 

@@ -63,7 +63,7 @@ impl Draft {
         let last: BTreeMap<&String, &Item> = self.items(StepKind::Assigned).map(|item| (&item.name, item)).collect();
         let is_back_home =
             |item: &&Item| self.ended.get(&item.name).is_some_and(|outage| outage.from_node == item.node);
-        last.into_values().filter(|item| !is_back_home(item)).collect()
+        last.into_values().filter(|item| !is_back_home(item) && !item.has_no_host).collect()
     }
 
     fn summary(&self, moves: &[&Item]) -> String {
@@ -77,6 +77,9 @@ impl Draft {
         let restarted: Vec<&String> = self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
         let is_waiting = |item: &&&Item| item.is_paused && self.away.contains_key(&item.name);
         let waiting: Vec<&String> = moves.iter().filter(is_waiting).map(|item| &item.name).collect();
+        let has_no_host = |item: &&Item| item.has_no_host && self.away.contains_key(&item.name);
+        let hostless: BTreeSet<&String> =
+            self.items(StepKind::Assigned).filter(has_no_host).map(|item| &item.name).collect();
         let clause_of = |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
             clause_of(StepKind::DrainFailed),
@@ -88,6 +91,7 @@ impl Draft {
                 .find(|step| step.kind == StepKind::RanTwice)
                 .map(|step| text!("{} ran twice", step.subject())),
             (!moves.is_empty()).then(|| describe_moves(moves, "moved")),
+            (!hostless.is_empty()).then(|| text!("no node could host {}", roles(&hostless))),
             (!waiting.is_empty()).then(|| text!("{} cannot start on a paused node", roles(&waiting))),
             (!restarted.is_empty())
                 .then(|| text!("{} {} started again", roles(&restarted), plural(restarted.len(), "was", "were"))),
@@ -371,7 +375,7 @@ impl Step {
             }
             StepKind::WitnessWon => vec![text!("*{}* by arbitration.", clause)],
             StepKind::Assigned => {
-                [self.describe_assignment(clause)].into_iter().chain(self.describe_pauses()).collect()
+                [self.describe_assignment(clause)].into_iter().chain(self.describe_obstacles()).collect()
             }
             StepKind::OfflineAsked => vec![text!("*{}* on {}.", clause, places())],
             StepKind::BroughtOnline => {
@@ -414,11 +418,16 @@ impl Step {
         text!("By now nothing could run on {} any more, so *{}*{}.", nodes(fenced), clause, preference)
     }
 
-    /// For roles that were given to paused nodes, why they do not start.
-    fn describe_pauses(&self) -> Option<Text> {
+    /// Why roles do not start on the nodes that they were given to.
+    fn describe_obstacles(&self) -> Vec<Text> {
         let paused: BTreeSet<&String> =
             self.items.iter().filter(|item| item.is_paused).map(|item| &item.node).collect();
-        (!paused.is_empty()).then(|| text!("No role starts on {} during the pause.", nodes(&paused)))
+        let hostless: Vec<&String> = self.items.iter().filter(|item| item.has_no_host).map(|item| &item.name).collect();
+        let sentences = [
+            (!paused.is_empty()).then(|| text!("No role starts on {} during the pause.", nodes(&paused))),
+            (!hostless.is_empty()).then(|| text!("No node can host {}.", roles(&hostless))),
+        ];
+        sentences.into_iter().flatten().collect()
     }
 
     fn describe_recovery(&self) -> Vec<Text> {
