@@ -95,6 +95,21 @@ describe('votesAt', () => {
     const report = quorumWith({ Quorate: true, Explanation: ['Quorum is kept.'] });
     expect([999, 1000].map((time) => votesAt(report, history, time).Explanation)).toEqual([['Quorum is kept.'], []]);
   });
+  test('drops the explanation of a forced node while another side runs', () => {
+    const report = quorumWith({
+      Quorate: true,
+      Voters: [voter('n1', 1), voter('n2', 0, false)],
+      Explanation: ['n2 is not up.'],
+    });
+    const explanationWhile = (State: 'Up' | 'Down') => {
+      const forced = historyWith({
+        Quorum: [{ From: 0, To: END, State: 'Forced', Votes: 1, Needed: 1, Voters: ['n1'], Present: ['n1'] }],
+        Nodes: [{ Name: 'n2', Spans: [{ From: 0, To: END, State }] }],
+      });
+      return votesAt(report, forced, Infinity).Explanation;
+    };
+    expect([explanationWhile('Down'), explanationWhile('Up')]).toEqual([['n2 is not up.'], []]);
+  });
   test('shows an earlier time', () => expect(votesAt(quorumWith({ Present: 2 }), history, 999).Present).toBe(3));
 });
 

@@ -162,7 +162,11 @@
   {#if partitions.length > 1}
     <figcaption data-testid="partitions">
       {#each partitions as { nodes, votes }, i (i)}
-        <span class="partition">{formatList(nodes, 'nodes')}: {formatCount(votes, 'vote')}</span>
+        <!-- Those whom a forced quorum has left out go on counting the votes that they had. -->
+        {@const isLeftOut = votes === 0 && cluster.quorum?.FixQuorum === 1}
+        <span class="partition">
+          {formatList(nodes, 'nodes')}: {isLeftOut ? 'left out' : formatCount(votes, 'vote')}
+        </span>
       {/each}
     </figcaption>
   {/if}

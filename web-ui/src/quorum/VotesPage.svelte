@@ -3,6 +3,7 @@
   import { setClusterProperty } from '../api/actions';
   import { simulator } from '../sim/simulator-availability.svelte';
   import { cluster } from '../stores/cluster.svelte';
+  import { timeline } from '../stores/timeline.svelte';
   import { humanize } from '../ui/format';
   import NameLink from '../ui/NameLink.svelte';
   import NodeName from '../ui/NodeName.svelte';
@@ -53,7 +54,8 @@
         : 'The votes are not known: no node answers'}
     >
       {humanize(quorum.QuorumType ?? '')}{#if quorum.FixQuorum === 1}, <b>forced on {quorum.ForcedBy}</b>{/if}.
-      {#if isKnown && cluster.quorumLost}<b>No node has quorum.</b>{/if}
+      {#if isKnown && cluster.quorumLost}<b>No node has quorum.</b>{:else if isKnown && quorum.FixQuorum === 1}{timeline
+          .headline?.Title}{/if}
       {#snippet actions()}
         <QuorumModelMenu {quorum} />{#if cluster.lab !== null}<ForceQuorum />{/if}
       {/snippet}
@@ -72,7 +74,8 @@
                     {voteText(voter.Vote > 0, voter.Up)}
                   </td>
                   <td class="wrap">
-                    {voter.Why ?? (isKnown && !voter.Up ? describeAbsence(voter.Node, voter.Vote > 0) : '')}
+                    {voter.Why ??
+                      (isKnown && (!voter.Up || voter.Vote === 0) ? describeAbsence(voter.Node, voter.Vote > 0) : '')}
                   </td>
                 </tr>
               {/each}
@@ -108,7 +111,9 @@
             {#each quorum.Explanation as sentence, i (i)}
               <li>{sentence}</li>
             {:else}
-              <li>No node has told of these votes yet.</li>
+              <li>
+                The node that answers does not know all that the others have recorded, so its explanation is left out.
+              </li>
             {/each}
           </ul>
           <p class="panel-note">It counts votes only. <a href="#/quorum/validate">Validate</a> plays each fault.</p>

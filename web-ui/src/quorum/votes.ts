@@ -58,11 +58,10 @@ export function votesAt(reported: Quorum, history: History, time: number): Quoru
     ['Up', 'Paused'].includes(spanAt(history.Nodes.find((lane) => lane.Name === name)?.Spans, time)?.State ?? '');
   const weightOf = (name: string) => Number(span.Voters.includes(name));
   const witness = spanAt(history.Witness, time);
-  // A node that has quorum learns of a loss a moment late, and a frozen one never.
-  const isOutdated =
-    reported.Quorate &&
-    (span.State === 'Lost' ||
-      reported.Voters.some(({ Node, Vote, Up }) => Vote > 0 && Up && !span.Present.includes(Node)));
+  // A node that has quorum learns of a loss a moment late, and a frozen one never. A forced one knows of no other side.
+  const isMistaken = ({ Node, Vote, Up }: Quorum['Voters'][number]) =>
+    Up ? Vote > 0 && !span.Present.includes(Node) : span.State === 'Forced' && isUp(Node);
+  const isOutdated = reported.Quorate && (span.State === 'Lost' || reported.Voters.some(isMistaken));
   return {
     ...reported,
     Votes: span.Votes,

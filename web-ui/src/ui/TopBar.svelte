@@ -64,7 +64,9 @@
       <i class="off"></i>{playground.isStandalone
         ? 'No cluster here'
         : cluster.live === null
-          ? 'Connecting'
+          ? cluster.lab !== null && cluster.isUnreachable
+            ? 'No node answers'
+            : 'Connecting'
           : `Last known${cluster.info?.AnsweredBy && !cluster.isUnreachable ? `, from ${cluster.info.AnsweredBy}` : ''}`}
     {/if}
   </span>

@@ -18,7 +18,7 @@
 
 <SubBar crumbs={[['Nodes']]} tabs={NODE_TABS} />
 <PageHeader title="Disks" icon="disk">
-  Folders that all nodes see. A resource gives one to one node at a time.
+  Folders that all nodes see. Once a disk is added to the cluster, only the node that owns its resource uses it.
 </PageHeader>
 <div class="page-body">
   <section class="panel">
