@@ -196,6 +196,16 @@ fn role_that_stays_down_when_quorum_comes_back_is_named() {
 }
 
 #[test]
+fn other_side_of_a_forced_quorum_is_said_to_be_left_out() {
+    let mut cluster = Cluster::new(THREE_NODES, "");
+    cluster.play(&["partition n1 | n2 n3", "wait 5s", "kill n1", "force n1", "wait 5s"]);
+    let forced = cluster.world().machines.values().find(|machine| machine.name == "n1").expect("it is a node");
+    let copy = ClusterCopy { state: cluster.world().state_of(forced.id).expect("it runs").clone(), ..cluster.copy() };
+    assert_mentions(&ask(&copy, "kill n1").expect("a forecast").left_out, "What runs on n2 and n3");
+    assert_eq!(forecast::tolerance(&copy), None);
+}
+
+#[test]
 fn cut_link_is_in_the_copy() {
     // Without dynamic quorum two of three votes are needed, and n1 and n3 cannot count on each other.
     let cluster = Cluster::new(THREE_NODES, "dynamic quorum off\ncut n1 n3");

@@ -29,6 +29,12 @@ pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<Strin
 pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[RunResult]) -> Vec<String> {
     let ClusterCopy { state, conditions } = copy;
     let mut sentences = Vec::new();
+    let other_side = copy.other_side();
+    if !other_side.is_empty() {
+        let names = list(&other_side, "and");
+        sentences
+            .push(format!("What runs on {names}, which may have another quorum: only the forced side is simulated."));
+    }
     let starting = || groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
     let times = || starting().flat_map(|group| &group.start_times);
     let unmeasured: Vec<String> = times().filter(|(_, ms)| ms.is_none()).map(|(name, _)| name.clone()).collect();

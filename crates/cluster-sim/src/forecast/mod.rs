@@ -163,6 +163,13 @@ impl ClusterCopy {
         World::from_conditions(seed, &self.state, &self.conditions)
     }
 
+    /// While quorum is forced: the nodes that run and are no members. They may have a quorum of their own.
+    fn other_side(&self) -> Vec<String> {
+        let ClusterCopy { state, conditions } = self;
+        let left_out = state.nodes.values().filter(|node| state.needs_prevent_quorum(node));
+        left_out.map(|node| node.config.name.clone()).filter(|name| conditions.running.contains(name)).collect()
+    }
+
     /// How many runs take about as long as `WORK_LIMIT` allows.
     fn affordable_runs(&self) -> u32 {
         let nodes = self.state.nodes.len();

@@ -20,7 +20,7 @@ pub struct Tolerance {
     pub text: String,
 }
 
-/// `None`: it is not known, because the cluster has no quorum or is too large to simulate so often.
+/// `None`: it is not known, because the cluster has no quorum, may have two sides, or is too large to simulate so often.
 #[must_use]
 pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     let ClusterCopy { state, conditions } = copy;
@@ -29,7 +29,7 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     let is_live = conditions.source != ConditionSource::Configuration;
     let is_changing = is_live && members.iter().any(|name| !conditions.running.contains(name));
     let is_too_large = members.len() as u64 * u64::from(RUNS) > u64::from(copy.affordable_runs());
-    if members.is_empty() || conditions.lacks_quorum || is_changing || is_too_large {
+    if members.is_empty() || conditions.lacks_quorum || is_changing || is_too_large || !copy.other_side().is_empty() {
         return None;
     }
     let mut by_effect: Vec<(String, Vec<String>)> = Vec::new();

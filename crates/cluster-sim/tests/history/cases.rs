@@ -125,6 +125,14 @@ fn role_that_runs_on_both_sides_of_a_forced_quorum_is_told() {
 }
 
 #[test]
+fn end_of_the_forced_side_moves_and_removes_nothing() {
+    let Run { history, .. } = play("partition n1 | n2 n3\nafter 5s\nkill n1\nforce n1\nafter 10s\nkill n1\nafter 10s");
+    let last = history.incidents.last().expect("there is one");
+    let labels: Vec<&str> = last.steps.iter().map(|step| step.label.as_str()).collect();
+    assert_eq!(labels, ["n1 killed"], "{}", describe(&history));
+}
+
+#[test]
 fn later_start_of_a_node_that_was_forced_once_forces_nothing() {
     let Run { history, .. } = play(
         "kill n2 n3\nafter 3s\nstop n1\nafter 3s\nforce n1\nafter 3s\nstart n2 n3\nafter 10s\nkill n1\nafter 5s\nstart n1\nafter 5s",

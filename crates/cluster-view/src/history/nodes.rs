@@ -398,7 +398,7 @@ impl Fold {
                 self.incidents.add(number, self.now, StepKind::Isolated, Item::named(name));
             }
             if is_removed {
-                self.add_removal(number, name, membership);
+                self.add_removal(number, change, membership);
             }
         }
         let is_up = |status: &NodeStatus| matches!(status, NodeStatus::Up | NodeStatus::Paused);
@@ -441,7 +441,8 @@ impl Fold {
     }
 
     /// The step for a node that is no member any more, if some side is known to have had the quorum to decide that.
-    fn add_removal(&mut self, number: u64, name: &str, membership: &Membership) {
+    fn add_removal(&mut self, number: u64, change: &NodeChange, membership: &Membership) {
+        let name = change.name.as_str();
         let node = &self.nodes[name];
         let is_decided = match self.votes.last().map(|votes| votes.status) {
             Some(QuorumStatus::Unknown) => false,
@@ -457,6 +458,10 @@ impl Fold {
         {
             let number = self.incidents.of_forcing.unwrap_or(number);
             return self.incidents.add(number, self.now, StepKind::LeftOut, Item::named(name));
+        }
+        // The other side of a split brain has removed it long ago.
+        if change.is_state_old {
+            return;
         }
         // A node that is heard by some is removed because others do not hear it.
         let hears = |(other, node): (&String, &NodeTrack)| {

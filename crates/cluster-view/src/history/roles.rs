@@ -359,6 +359,15 @@ impl Fold {
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
         let Some(owner) = owner.filter(|_| track.status().is_some()) else { return };
         if is_state_old {
+            let last = track.spans.last().filter(|last| last.status.is_serving());
+            let runs_there = last
+                .is_some_and(|last| last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on)));
+            // It has run on the other side of a split brain all along. What failed on this side does not concern it there.
+            if runs_there && role.owner.as_ref() != Some(&owner) {
+                track.incident = None;
+                track.resources.values_mut().for_each(|resource| resource.is_failure_told = false);
+                return;
+            }
             let new_owner = role.owner.as_ref().filter(|new| **new != owner).and_then(|new| self.nodes.get(new));
             if new_owner.and_then(NodeTrack::quorate_lineage) == Some(self.lineage) {
                 self.on_owner_changed(&role, &owner);
@@ -411,6 +420,7 @@ impl Fold {
         let item = Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
         let incident = self.incidents.add_cause(self.now, StepKind::OfflineAsked, item);
         track.offline = Some(OfflineRequest { incident, stopped_at: None });
+        self.counts.last_offline = None;
     }
 
     fn on_move_started(&mut self, role: &Role, kind: MoveKind, from: &str) {
