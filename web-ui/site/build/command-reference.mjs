@@ -88,6 +88,7 @@ export function unknownCommands(text, root, program) {
     return words
       .flatMap((word) => /^--[a-z-]+/.exec(word) ?? [])
       .filter((option) => !known.includes(option) && !isAccepted([...command.words, option]))
+      .filter((option) => !isAccepted([...command.words, option, 'VALUE']))
       .map((option) => `\`${commandLine(command)}\` has no option ${option}`);
   });
 }
