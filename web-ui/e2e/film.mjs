@@ -12,7 +12,7 @@ const TRANSPARENT = 255;
 export async function film(page, act) {
   const session = await page.context().newCDPSession(page);
   const frames = [];
-  const takeFrame = async () => frames.push({ at: Date.now(), png: await page.screenshot() });
+  const takeFrame = async () => frames.push({ at: Date.now(), png: await page.screenshot({ animations: 'disabled' }) });
   session.on('Page.screencastFrame', ({ data, sessionId }) => {
     frames.push({ at: Date.now(), png: Buffer.from(data, 'base64') });
     // The browser sends further frames only as earlier ones are acknowledged.

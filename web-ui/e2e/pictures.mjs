@@ -50,6 +50,7 @@ await steps.step('the answer to a what-if', async () => {
 });
 
 await steps.step('the film of a failover, and the board after it', async () => {
+  await page.mouse.move(0, 0);
   const { gif, frameCount } = await film(page, async () => {
     // The two pauses give the viewer time to read.
     await page.waitForTimeout(1200);
