@@ -291,7 +291,11 @@ await steps.step(
     await byTestId('edit-Address').fill(`${SUBNET}.8`);
     await byTestId('save-Address').click();
     await expectText(byTestId('toast'), /^Not in effect yet .*Restart Files IP/);
-    await byTestId('toast').getByRole('button', { name: 'Close' }).click();
+    // A restart from elsewhere ends the notice too, once it is older than the margin that the page leaves its clock.
+    await page.waitForTimeout(3000);
+    await shell('cluster resource restart "Files IP"');
+    await byTestId('toast').waitFor({ state: 'detached' });
+    await waitOnline('Files', 'n2');
     await go('#/roles/Files');
   },
 );

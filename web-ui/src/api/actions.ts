@@ -16,7 +16,12 @@ export interface Action {
   /** Tooltip that says what will happen. */
   hint: string;
   /** What puts the change into effect, if the cluster answers that it is only stored. */
-  followUp?: Action;
+  followUp?: FollowUp;
+}
+
+/** A restart of a resource. Any other one makes it needless. */
+export interface FollowUp extends Action {
+  resource: string;
 }
 
 /** How long the page waits for the offline half of a restart, in seconds. */
@@ -212,7 +217,8 @@ export const setResourceParameter = (resource: string, name: string, value: unkn
   followUp: restartForNewProperties(resource),
 });
 
-export const restartForNewProperties = (resource: string): Action => ({
+export const restartForNewProperties = (resource: string): FollowUp => ({
+  resource,
   ...restartResource(resource),
   label: `Restart ${resource}`,
 });

@@ -68,7 +68,9 @@
     cluster.lab !== null &&
       (stopped.length > 1 ||
         cluster.lab.Links.some((link) => link.Cut || (link.CutOn ?? []).length > 0) ||
-        cluster.lab.Nodes.some((node) => node.StorageCut || node.Process === 'frozen')),
+        cluster.lab.Nodes.some(
+          (node) => node.StorageCut || node.Process === 'frozen' || (node.Unplugged ?? []).length > 0,
+        )),
   );
   /** Votes and links are drawn from snapshots, and the page has none from before it was opened. */
   const hasSnapshot = $derived(cluster.rewound === null || cluster.rewound.at <= cluster.shownAt);

@@ -94,7 +94,9 @@
     document.querySelector<HTMLElement>('[data-testid="apply-role"]')?.focus();
   }
   async function tryInSimulation(): Promise<void> {
-    await editor.replan();
+    // The request that follows an edit may overtake this one.
+    do await editor.replan();
+    while (!editor.isPlanCurrent && !editor.isApplying && isShown);
     if ((editor.plan?.Problems.length ?? 0) > 0) await showFirstProblem();
     else router.setQuery({ simulation: 1 }, 'push');
   }

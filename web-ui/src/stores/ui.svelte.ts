@@ -1,7 +1,7 @@
 /** UI state: the selection, recent commands and toasts. */
 import { errorText } from '../api/error-text';
 import { Refusal, send, UnreachableError } from '../api/client';
-import type { Action } from '../api/actions';
+import type { Action, FollowUp } from '../api/actions';
 import { router } from './router.svelte';
 
 /** The row of the board that is open. */
@@ -36,8 +36,8 @@ export interface Toast {
   text: string;
   facts: [string, string][];
   command: string;
-  /** What remains to be done. A toast with one stays until it is dismissed. */
-  followUp?: Action;
+  /** What remains to be done. A toast with one stays until that is done, or it is dismissed. */
+  followUp?: FollowUp;
 }
 
 const MAX_COMMANDS = 50;
@@ -114,7 +114,7 @@ class UiStore {
   }
 
   /** Shows what the cluster has noted about a command that it accepted. */
-  showNote(command: string, text: string, followUp?: Action): void {
+  showNote(command: string, text: string, followUp?: FollowUp): void {
     const title = followUp === undefined ? 'Accepted' : 'Not in effect yet';
     if (followUp !== undefined)
       this.toasts = this.toasts.filter((toast) => toast.followUp?.command !== followUp.command);

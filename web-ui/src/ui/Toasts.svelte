@@ -1,12 +1,29 @@
 <!-- Refusals, with the cluster's message and code, and its notes on what it has accepted. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import { fly } from 'svelte/transition';
   import WhatIfButton from '../sim/components/WhatIfButton.svelte';
   import { sim } from '../sim/sim.svelte';
-  import { ui } from '../stores/ui.svelte';
+  import { cluster } from '../stores/cluster.svelte';
+  import { ui, type Toast } from '../stores/ui.svelte';
   import { animationMs } from '../stores/appearance.svelte';
   import ActionButton from './ActionButton.svelte';
   import Icon from './Icon.svelte';
+
+  /** The page's idea of the service's clock may be behind by this much. */
+  const CLOCK_MARGIN_MS = 2000;
+  /** When each toast was first shown, by the service's clock. */
+  const shownAt = new WeakMap<Toast, number>();
+  // A resource that has changed its state since has stopped or started, and needs no restart for its new properties.
+  $effect(() => {
+    for (const toast of ui.toasts) {
+      if (toast.followUp === undefined || sim.isActive) continue;
+      const at = shownAt.get(toast) ?? untrack(() => cluster.now);
+      shownAt.set(toast, at);
+      const changedAt = cluster.sinceAt(cluster.resource(toast.followUp.resource)?.SinceMs);
+      if (changedAt !== null && changedAt > at + CLOCK_MARGIN_MS) ui.dismiss(toast.id);
+    }
+  });
 
   const firstFacts = (facts: [string, string][]) => facts.slice(0, 6);
 </script>

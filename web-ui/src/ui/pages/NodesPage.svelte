@@ -17,7 +17,9 @@
   const hasLabFault = $derived(
     cluster.lab !== null &&
       (cluster.lab.Links.some((link) => link.Cut) ||
-        cluster.lab.Nodes.some((node) => node.Process !== 'running' || node.StorageCut)),
+        cluster.lab.Nodes.some(
+          (node) => node.Process !== 'running' || node.StorageCut || (node.Unplugged ?? []).length > 0,
+        )),
   );
 </script>
 
