@@ -326,7 +326,8 @@ fn preemption_is_a_step_of_the_failover_that_needs_it() {
 fn stop_of_the_cluster_removes_nobody() {
     let Run { history, .. } = play_checked("nodes 2\ndisk Q\nquorum node and disk Q\nbegin\nstop cluster\nafter 3s\n");
     assert_eq!(titles(&history), ["n1 and n2 were stopped"]);
-    assert!(["n1", "n2"].iter().all(|node| !node_states(&history, node).contains(&NodeStatus::Joining)));
+    // The node that takes the request knows at once that it stops. The other learns that a moment later.
+    assert_eq!(node_states(&history, "n1"), [NodeStatus::Up, NodeStatus::Leaving, NodeStatus::Down]);
     assert!(!steps(&history).iter().any(|step| step.contains("removed")), "{}", describe(&history));
 }
 
