@@ -116,6 +116,8 @@ export interface Lab {
     ApiAddress?: string;
     Restarts?: number;
     StorageCut?: boolean;
+    /** The numbers of the networks on which its cable is pulled. */
+    Unplugged?: number[];
     /** Why the node failed to start. */
     Trouble?: string | null;
     /** Its store is damaged or lost and can be rebuilt from the other nodes. */
