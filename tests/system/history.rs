@@ -102,6 +102,9 @@ fn imported_history(test_dir: &TestDir) -> History {
 fn partition_is_not_told_as_a_death() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Moving", "n1"), ("Staying", "n2")]);
+    // Nodes tell each other where their API is once a second, over the links that are about to be cut.
+    let node = lab.node("n2");
+    node.wait_until("/nodes/n1", |n1| n1["ApiAddress"].is_string());
     let cut_at = now_ms();
     lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [["n1"], ["n2", "n3"]] }));
     let has_failed_over = |history: &History| {
@@ -124,7 +127,6 @@ fn partition_is_not_told_as_a_death() {
     }
 
     // A node knows nothing of the lab's faults, but asks the others, also across the partition.
-    let node = lab.node("n2");
     let own = wait_for_history(&node, has_failed_over);
     assert!(own.cuts.is_empty() && !node_states(&own, "n1", cut_at).contains(&NodeStatus::Down), "{own:#?}");
     lab.node_action("n1", "kill");
