@@ -48,6 +48,7 @@ from_conda_forge() {
 }
 from_conda_forge pwsh 'powershell>=7.6' ' (7\.([6-9]|[1-9][0-9])|[89])\.' ||
     echo "The tests of the PowerShell module need pwsh 7.6: install micromamba, or see https://aka.ms/install-powershell" >&2
+from_conda_forge cargo-deny 'cargo-deny>=0.19' || true # `cargo xtask ci` then compiles it, which takes minutes
 from_conda_forge actionlint actionlint || echo "The check of the GitHub workflows needs actionlint." >&2
 { from_conda_forge mdbook mdbook=0.5 'v0\.5\.' && from_conda_forge lychee lychee=0.23; } || echo "The site needs mdbook 0.5 and lychee." >&2
 
