@@ -137,6 +137,27 @@ fn partition_is_not_told_as_a_death() {
 }
 
 #[test]
+fn repair_does_not_change_what_was_told_of_a_node_that_nobody_heard() {
+    let test_dir = TestDir::new();
+    let lab = start_lab(&test_dir, &[("Web", "n1")]);
+    lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [["n1", "n2"], ["n3"]] }));
+    wait_for_history(&lab, |history| node_now(history, "n3") == Some(NodeStatus::NoQuorum));
+    lab.request_ok("POST", "/lab/kill", json!({ "Nodes": ["n1", "n2"] }));
+    let killed_at = now_ms();
+    let before = wait_for_history(&lab, |history| history.to > killed_at + 1_000);
+    lab.request_ok("POST", "/lab/heal", Value::Null);
+    let after = wait_for_history(&lab, is_well);
+
+    let told = |history: &History| -> Vec<String> {
+        let steps = history.incidents.iter().flat_map(|incident| &incident.steps);
+        steps.filter(|step| step.at <= killed_at).map(|step| step.text.to_string()).collect()
+    };
+    assert!(told(&before).iter().any(|step| step.contains("killed") && step.contains("Web")), "{before:?}");
+    assert_eq!(told(&after), told(&before));
+    lab.shutdown();
+}
+
+#[test]
 fn outage_lasts_through_a_loss_of_quorum() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Jobs", "n2")]);

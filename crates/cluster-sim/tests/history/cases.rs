@@ -102,6 +102,7 @@ fn new_offline_resource_changes_neither_the_past_nor_the_service() {
     assert!(lane.spans[0].to >= history.from + 5_000 && lane.outages.is_empty(), "{lane:?}");
     let now = headline(&history, 10_000);
     assert_eq!((now.severity, now.title.as_str()), (HeadlineSeverity::Warning, "Web is partly online."));
+    assert!(now.text.to_string().contains("online, at least in part."), "{now:?}");
     assert_eq!(history.incidents, []);
 }
 
@@ -303,9 +304,15 @@ fn role_that_loses_a_provider_is_told_with_it() {
         resource App in Web depends ([A] or [B]) and [Disk]\nonline Web\nbegin\n";
     let Run { history, .. } = play_checked(&format!("{setup}offline Disk\nafter 5s\n"));
     assert_eq!(history.incidents[0].kind, IncidentKind::Policy);
-    assert_has_step(&history, "The cluster stopped Web on n1: App depends on Disk, which is not wanted online.");
+    assert_has_step(
+        &history,
+        "The cluster stopped Web on n1: App depends on Disk, which an administrator has set offline.",
+    );
     let Run { history, .. } = play_checked(&format!("{setup}offline A\nafter 5s\noffline B\nafter 5s\n"));
-    assert_has_step(&history, "The cluster stopped Web on n1: App depends on A or B, none of which is wanted online.");
+    assert_has_step(
+        &history,
+        "The cluster stopped Web on n1: App depends on A or B, all of which an administrator has set offline.",
+    );
 }
 
 #[test]
@@ -442,4 +449,22 @@ fn records_grow_with_what_changes_and_not_with_the_size_of_the_cluster() {
     // Each node misses the dead one and may lose its lease for a moment; each role stops, moves and starts.
     assert!(records.len() - at_rest <= 5 * NODES + 10 * moved, "{} records", records.len() - at_rest);
     assert_eq!(history.incidents[0].steps.len(), 4, "{}", describe(&history));
+}
+
+#[test]
+fn summary_does_not_pass_off_failed_attempts_as_a_failover() {
+    for start in ["fail App", "offline Web\nwait 5s\nonline Web"] {
+        let history = play(&format!("App fails online\n{start}\nwait 60s\nexpect Web Failed")).history;
+        let summary = &history.incidents.last().expect("App has failed").summary;
+        assert!(summary.ends_with("Web was left failed"), "{}", describe(&history));
+    }
+}
+
+#[test]
+fn nodes_that_join_because_of_a_death_are_part_of_its_incident() {
+    let setup = "nodes 3\ndisk Q\nquorum node and disk Q\ngroup Web on n1\nresource App in Web\nApp takes 2s online\nonline Web\n";
+    let faults =
+        "cut n1 n3\nafter 6s\ncut n1 n2\nafter 20s\nexpect Web Online on n1\nkill n1\nafter 60s\nexpect n3 Up\n";
+    let history = play_checked(&format!("{setup}begin\n{faults}")).history;
+    assert_eq!(titles(&history).last(), Some(&"n1 was killed"), "{}", describe(&history));
 }

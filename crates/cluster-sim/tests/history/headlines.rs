@@ -180,6 +180,10 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
 
 fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let roles = || moment.roles.iter().filter(|role| !role.resources.is_empty());
+    if let Some(rest) = sentence.strip_suffix(", at least in part") {
+        let is_any_partial = roles().any(|role| role.serves_on.iter().any(|on| !role.is_whole_on(on)));
+        return Some(about_counts(rest, moment)? && is_any_partial);
+    }
     let (total, online) = (roles().count(), roles().filter(|role| role.serves()).count());
     let unwanted = roles().filter(|role| !role.serves() && !role.is_wanted()).count();
     // A role that runs unseen is not counted as online.

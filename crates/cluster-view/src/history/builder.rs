@@ -116,9 +116,7 @@ impl HistoryBuilder {
         }
         if records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. })) && source.until.is_some() {
             // What the node recorded between its last answer and this beginning is lost.
-            if source.until.and_then(|until| self.halted_at(&node, until, LAST_ANSWER_MS)).is_none() {
-                self.end_records(&node, &mut source);
-            }
+            self.end_records(&node, &mut source);
             source.end = None;
         } else if let Some(end) = source.end.take() {
             self.remove(end);
@@ -163,7 +161,9 @@ impl HistoryBuilder {
 
     fn end_records(&mut self, node: &str, source: &mut Source) {
         if source.end.is_none() {
-            let at = source.until.unwrap_or_else(|| self.newest());
+            let until = source.until.unwrap_or_else(|| self.newest());
+            // An answer just before a kill or a freeze covers the time up to it.
+            let at = self.halted_at(node, until, LAST_ANSWER_MS).unwrap_or(until);
             source.end = Some(self.insert(Record { at, fact: Fact::RecordsEnd { node: node.to_owned() } }));
         }
     }

@@ -371,13 +371,14 @@ impl Fold {
         let (online, offline) = (self.serving_count(), self.count(RoleStatus::Offline));
         let others = [RoleStatus::Starting, RoleStatus::Away, RoleStatus::Failed, RoleStatus::Unknown];
         let total = online + offline + others.into_iter().map(|status| self.count(status)).sum::<usize>();
+        let extent = if self.count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {
             0 => return text!("No role has a resource yet."),
-            1 if online == 1 => return text!("The only role is online."),
+            1 if online == 1 => return text!("The only role is online{}.", extent),
             1 if offline == 1 => return text!("The only role is offline, as wanted."),
             1 => return Text::default(),
-            2 if online == 2 => return text!("Both roles are online."),
-            _ if online == total => format!("All {total} roles are online"),
+            2 if online == 2 => return text!("Both roles are online{}.", extent),
+            _ if online == total => format!("All {total} roles are online{extent}"),
             _ => format!("{online} of {total} roles {} online", plural(online, "is", "are")),
         };
         let wanted = format!("; {offline} {} offline as wanted", plural(offline, "is", "are"));

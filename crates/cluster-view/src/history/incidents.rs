@@ -301,7 +301,9 @@ impl Incidents {
     /// The incident for the end of a problem that began with incident `of_fault`: that one while it lasts.
     pub(super) fn for_recovery(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
         let open = of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
-        self.of_quorum.or(open).or_else(|| self.recent_repair(now)).unwrap_or_else(|| self.begin())
+        // Without a repair, it follows from the fault that is being dealt with, as when a node joins because its rival has died.
+        let latest = self.list.back().filter(|draft| self.is_open(draft)).map(|draft| draft.number);
+        self.of_quorum.or(open).or_else(|| self.recent_repair(now)).or(latest).unwrap_or_else(|| self.begin())
     }
 
     /// The latest incident, if it has had a repair just now.

@@ -127,7 +127,7 @@ impl Dropped {
 mod tests {
     use cluster_engine::{Lineage, MembershipPhase};
 
-    use super::super::{HistoryBuilder, Member, NodeReport, NodeStatus, RoleResource, RoleStatus};
+    use super::super::{HistoryBuilder, Member, NodeReport, NodeStatus, Process, RoleResource, RoleStatus};
     use super::*;
 
     const START: u64 = 1_000_000;
@@ -213,6 +213,24 @@ mod tests {
         assert_eq!(history.from, end - MAX_RECORDS as u64);
         assert_eq!(history.nodes[0].spans.iter().map(|span| span.state).collect::<Vec<_>>(), [NodeStatus::Up]);
         assert_eq!(history.roles[0].spans.last().map(|span| span.state), Some(RoleStatus::Online));
+    }
+
+    fn process(at: u64, state: Process) -> Record {
+        Record { at, fact: Fact::Process { node: "n1".to_owned(), state } }
+    }
+
+    #[test]
+    fn what_a_lab_later_does_to_a_halted_node_does_not_change_the_past() {
+        for (halt, later) in [(Process::Killed, Process::Stopped), (Process::Frozen, Process::Killed)] {
+            let mut builder = HistoryBuilder::default();
+            ask(&mut builder, &recorder(), START + 1_000);
+            builder.add(process(START + 1_020, halt));
+            builder.add(process(START + 15_000, later));
+            let history = builder.history(START + 15_000);
+            let outage = &history.roles[0].outages[0];
+            assert_eq!((outage.from, outage.is_exact), (START + 1_020, true), "{halt:?}");
+            assert!(history.incidents[0].steps[0].text.to_string().ends_with("It ran Web."), "{history:?}");
+        }
     }
 
     #[test]

@@ -139,8 +139,11 @@ impl RoleTrack {
         match &self.stop_reason {
             Some(StopReason::Preempted { by }) => Some(format!("{by} has a higher priority, and needs the memory")),
             Some(StopReason::NoProvider { dependent, providers }) => {
-                let unwanted = if providers.len() == 1 { "which is not" } else { "none of which is" };
-                Some(format!("{dependent} depends on {}, {unwanted} wanted online", providers.join(" or ")))
+                let which = if providers.len() == 1 { "which" } else { "all of which" };
+                Some(format!(
+                    "{dependent} depends on {}, {which} an administrator has set offline",
+                    providers.join(" or ")
+                ))
             }
             Some(StopReason::NoHost) => Some("no node can host it".to_owned()),
             None => self.moving.map(|_| "a move to another node had begun".to_owned()),
@@ -305,10 +308,14 @@ impl Fold {
         self.dirty_roles.extend(active.filter_map(|(resource, _)| self.role_of.get(resource)));
     }
 
-    /// The names of the roles that served on a node at the last update.
+    /// The names of the roles that served on a node at the last update, or when it was last heard of.
     pub(super) fn roles_serving_on(&self, node: &str) -> Vec<String> {
         let serves = |track: &&RoleTrack| {
-            track.status().is_some_and(RoleStatus::is_serving) && track.node().is_some_and(|on| on == node)
+            let is_unseen = track.status() == Some(RoleStatus::Unknown)
+                && !track.is_outage_certain
+                && track.open_outage().is_some_and(|outage| outage.from_node == node);
+            (is_unseen || track.status().is_some_and(RoleStatus::is_serving))
+                && track.node().is_some_and(|on| on == node)
         };
         let mut names: Vec<String> = self.roles.values().filter(serves).map(|track| track.name.clone()).collect();
         names.sort();
@@ -459,10 +466,12 @@ impl Fold {
             self.nodes.get(from).filter(|node| node.is_unhealthy() || node.is_paused()).and_then(|node| node.incident);
         let later = of_node.filter(|later| *later > number && track.open_outage().is_some());
         track.later_incident = later.or(track.later_incident);
+        // Its Terminate may outlast the fence.
+        let is_still_there = track.status() == Some(RoleStatus::Stopping) && track.node().is_some_and(|on| on == from);
         let is_fenced =
             |member: &Member| member.name == from && member.state == MemberState::Fenced && !member.is_superseded;
         let is_fenced = self.membership().is_some_and(|membership| membership.nodes.iter().any(is_fenced));
-        let detail = if is_fenced { from.to_owned() } else { String::new() };
+        let detail = if is_fenced && !is_still_there { from.to_owned() } else { String::new() };
         self.incidents.add(later.unwrap_or(number), self.now, StepKind::Assigned, Item { detail, ..item });
     }
 

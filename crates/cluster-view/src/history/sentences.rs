@@ -80,6 +80,9 @@ impl Draft {
         let has_no_host = |item: &&Item| item.has_no_host && self.away.contains_key(&item.name);
         let hostless: BTreeSet<&String> =
             self.items(StepKind::Assigned).filter(has_no_host).map(|item| &item.name).collect();
+        let is_down = |name: &&String| self.away.contains_key(*name) || !self.ended.contains_key(*name);
+        let failed: BTreeSet<&String> =
+            self.items(StepKind::LeftFailed).map(|item| &item.name).filter(is_down).collect();
         let clause_of = |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
             clause_of(StepKind::DrainFailed),
@@ -91,6 +94,8 @@ impl Draft {
                 .find(|step| step.kind == StepKind::RanTwice)
                 .map(|step| text!("{} ran twice", step.subject())),
             (!moves.is_empty()).then(|| describe_moves(moves, "moved")),
+            (!failed.is_empty())
+                .then(|| text!("{} {} left failed", roles(&failed), plural(failed.len(), "was", "were"))),
             (!hostless.is_empty()).then(|| text!("no node could host {}", roles(&hostless))),
             (!waiting.is_empty()).then(|| text!("{} cannot start on a paused node", roles(&waiting))),
             (!restarted.is_empty())
