@@ -258,6 +258,30 @@ fn measured_times_and_injected_faults_count() {
     let answer = ask(&copy, "kill n2").expect("a forecast");
     assert_eq!(destinations(&answer)["Web"], ["n1"]);
     assert_mentions(&answer.left_out, "The time to start App");
+
+    copy.conditions.resources.get_mut("App").expect("it has a fault").faults[0].fault = FaultKind::Lie;
+    assert_mentions(&ask(&copy, "kill n2").expect("a forecast").left_out, "When a poll notices that App does not run");
+}
+
+#[test]
+fn failed_witness_is_out_of_order_only_while_the_nodes_do_not_reach_it() {
+    let setup = WITH_DISK.replace("disk Q\nquorum", "disk Q\nset RestartAction 0 of Q\nquorum");
+    let mut copy = Cluster::new(&setup, "fail Q on request").copy();
+    let kill_holder = format!("kill {}", copy.state.node_name(copy.state.quorum_owner().expect("it has a witness")));
+    assert_mentions(&ask(&copy, &kill_holder).expect("a forecast").assumed, "The witness Q stays out of order");
+
+    copy.conditions.is_witness_reachable = true;
+    let answer = ask(&copy, &kill_holder).expect("a forecast");
+    assert!(!answer.assumed.concat().contains("out of order"), "{answer:?}");
+    assert!(!destinations(&answer)["Cluster Group"].contains(&"-"), "{answer:?}");
+    assert_mentions(&answer.left_out, "Why Q failed");
+}
+
+#[test]
+fn earlier_failure_is_not_put_down_to_the_question() {
+    let cluster =
+        Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), "set RestartAction 0 of Disk\nfail Disk");
+    assert_eq!(cluster.ask("kill n1 n3").groups[0].text, "Web has failed already, and what still runs of it stops.");
 }
 
 #[test]

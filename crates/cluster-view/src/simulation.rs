@@ -48,6 +48,8 @@ pub struct Conditions {
     pub unplugged: Vec<(String, u8)>,
     /// The nodes that reach no disk or share.
     pub storage_cut: Vec<String>,
+    /// The latest probes of all members have found no problem with the witness's device, even if its resource has failed.
+    pub is_witness_reachable: bool,
     pub sites: Vec<SiteView>,
     pub site_links: Vec<SiteLinkView>,
     pub resources: BTreeMap<String, ResourceConditions>,
@@ -194,14 +196,17 @@ impl Conditions {
                 known.online_ms.clone_from(&reported.online_ms);
             }
         }
-        let reach = local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports));
+        let reach: Vec<_> = local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
+        let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
+        let storage_cut: Vec<String> = with_problem.map(|(id, _)| state.node_name(*id)).collect();
         Conditions {
             source: ConditionSource::Nodes,
             time: local.cluster_time.0,
             lacks_quorum: !local.quorate,
             leader: local.leader.map(|id| state.node_name(id)),
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
-            storage_cut: reach.filter(|(_, seen)| seen.problem.is_some()).map(|(id, _)| state.node_name(id)).collect(),
+            is_witness_reachable: !reach.is_empty() && storage_cut.is_empty(),
+            storage_cut,
             running,
             cut_links,
             resources,

@@ -7,7 +7,7 @@ use cluster_view::trace::{EntryPointFault, FaultKind};
 use super::run::RunResult;
 use super::text::{duration, list, range, sentence};
 use super::{ClusterCopy, GroupForecast};
-use crate::machine::Behaviour;
+use crate::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
 use crate::world::live_copy::{apply_fault, is_out_of_order};
 
 /// A call that takes less is not named.
@@ -42,12 +42,13 @@ pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[
         sentences.push(format!("The time to start {}, which has not been measured.", list(&unmeasured, "and")));
     }
     let failed =
-        state.resources.values().filter(|r| r.state == ResourceState::Failed && !state.is_quorum_resource(r.id));
+        state.resources.values().filter(|r| r.state == ResourceState::Failed && !is_out_of_order(state, r, conditions));
     let failed: Vec<String> = failed.map(|resource| resource.config.name.clone()).collect();
     if !failed.is_empty() {
         sentences.push(format!("Why {} failed, unless that is named above.", list(&failed, "and")));
     }
     sentences.extend(injected_faults(copy, false));
+    sentences.extend(detection_of_false_starts(copy));
     if !conditions.silent.is_empty() {
         sentences.push(format!("What only {} could tell, for lack of an answer.", list(&conditions.silent, "and")));
     }
@@ -143,6 +144,17 @@ fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
         }
     }
     faults.into_iter().map(|(text, nodes)| format!("{text} on {}, as injected.", list(&nodes, "and"))).collect()
+}
+
+/// Only a resource's code decides which poll notices that Online has started nothing.
+fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
+    let is_false_start = |fault: &EntryPointFault| fault.entry_point == "Online" && fault.fault == FaultKind::Lie;
+    let resources = copy.conditions.resources.iter().filter(|(_, known)| known.faults.iter().any(is_false_start));
+    let names: Vec<String> = resources.map(|(name, _)| name.clone()).collect();
+    let (names, assumed) = ((!names.is_empty()).then(|| list(&names, "or"))?, duration(FALSE_ONLINE_DETECTION_MS));
+    Some(format!(
+        "When a poll notices that {names} does not run: here after {assumed}, really as late as the next IsAlive."
+    ))
 }
 
 fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {

@@ -102,6 +102,7 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
             None => "is deleted",
             Some(GroupState::Failed) if group.from.is_none() => "fails to start",
             Some(_) if group.from.is_none() => "stays down",
+            Some(_) if results[0].had_failed => "has failed already, and what still runs of it stops",
             Some(GroupState::Failed) => "fails and does not come back",
             Some(GroupState::PartialOnline) => "stays partly offline",
             Some(GroupState::Online | GroupState::Offline | GroupState::Pending) => "stops and does not come back",

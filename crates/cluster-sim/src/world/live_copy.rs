@@ -138,7 +138,6 @@ impl World {
         true
     }
 
-    /// Creates the disks and shares, and the sites with their distances.
     /// In a copy of a running cluster, gives a resource the device that its type would reserve, with its configured timing.
     pub(crate) fn configure_device(&mut self, state: &ClusterState, resource: &Resource) -> Option<&mut Device> {
         let kind = device_kind(resource).filter(|_| self.is_resumed)?;
@@ -148,6 +147,7 @@ impl World {
         Some(device)
     }
 
+    /// Creates the disks and shares, and the sites with their distances.
     fn add_devices(&mut self, state: &ClusterState, conditions: &Conditions) {
         for resource in state.resources.values() {
             if let Some(device) = self.configure_device(state, resource) {
@@ -206,11 +206,12 @@ pub(crate) fn device_kind(resource: &Resource) -> Option<Witness> {
     DEVICE_TYPES.iter().find(|(name, _)| names::same(name, &resource.config.type_name)).map(|(_, kind)| *kind)
 }
 
-/// Whether this is the witness, and has failed although no storage path is cut.
+/// Whether this is the witness, has failed, and is not reached although no storage path is cut.
 pub(crate) fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &Conditions) -> bool {
     state.is_quorum_resource(resource.id)
         && resource.state == ResourceState::Failed
         && conditions.storage_cut.is_empty()
+        && !conditions.is_witness_reachable
 }
 
 /// Changes a behaviour as an injected fault changes a library. False if simulated resources have no such fault.
