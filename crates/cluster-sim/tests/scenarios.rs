@@ -126,6 +126,7 @@ fn parse_errors_give_line_column_and_syntax() {
         (6, "heal n1", &["'n1' is unexpected"]),
         (10, "force n1 n2", &["'n2' is unexpected", "Write: force NODE"]),
         (8, "quorum nodes", &["'nodes' is not a quorum model (known: node, disk)", "quorum node and disk NAME"]),
+        (19, "expect quorum lost", &["Write: expect quorum kept|lost at NODE"]),
         (12, "quorum node", &["'and' is expected after 'node'"]),
         (17, "quorum node and tape Q", &["'tape' is not a quorum device (known: disk, share, cloud)"]),
         (22, "quorum node and disk W", &["'W' is not the name of a disk witness (known: Q)"]),

@@ -145,3 +145,13 @@ fn mistakes_about_sites_are_explained() {
         assert!(report.failures[0].text.contains(part), "{line}: {}", report.failures[0]);
     }
 }
+
+#[test]
+fn partition_settles_although_the_losing_side_goes_on_arbitrating() {
+    for witness in ["share", "disk"] {
+        run(&format!(
+            "nodes 4 timing real\nsite A n1 n2\nsite B n3 n4\n{witness} W at site C\nquorum node and {witness} W\nbegin\n\
+             cut site A B\nuntil settled\nexpect quorum kept at n1\nexpect quorum lost at n3\n"
+        ));
+    }
+}

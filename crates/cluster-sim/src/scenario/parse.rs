@@ -441,7 +441,15 @@ fn parse_tokens(
         }
         None => tokens.expect_end().map(|()| None),
     });
-    parsed.map_err(|error| error.with_syntax(verb.syntax))
+    parsed.map_err(|error| error.with_syntax(matching_form(verb, tokens).unwrap_or(verb.syntax)))
+}
+
+/// The one among the many forms of `expect` that has the line's second word.
+fn matching_form(verb: &Verb, tokens: &Tokens) -> Option<&'static str> {
+    let word = tokens.get(1).filter(|_| verb.keyword == "expect")?;
+    let has_word = |form: &&str| form.split(' ').skip(1).find(|part| !part.starts_with('[')) == Some(word);
+    let mut forms = verb.syntax.split(" | ").filter(has_word);
+    forms.next().filter(|_| forms.next().is_none())
 }
 
 /// The verbs of all operations, comma-separated.

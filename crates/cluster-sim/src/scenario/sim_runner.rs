@@ -588,7 +588,7 @@ impl SimRunner {
             return Err(Mismatch::InProgress { activity });
         }
         let detection = world.newest_state().map_or(Millis(0), |s| s.config.detection_time());
-        let quiet = world.now.since(self.transcript.last_entry_at());
+        let quiet = world.now.since(self.transcript.last_activity_at());
         if quiet.0 < detection.0 * QUIET_DETECTIONS {
             return Err(Mismatch::RecentlyActive { quiet });
         }

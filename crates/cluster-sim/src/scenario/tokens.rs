@@ -187,7 +187,12 @@ impl Tokens {
 
     /// The next token, without consuming it; `None` if it is quoted.
     pub(super) fn peek(&self) -> Option<&str> {
-        self.tokens.get(self.position).filter(|w| !w.quoted).map(|w| w.text.as_str())
+        self.get(self.position)
+    }
+
+    /// The token at this index of the line, consumed or not; `None` if it is quoted.
+    pub(super) fn get(&self, index: usize) -> Option<&str> {
+        self.tokens.get(index).filter(|w| !w.quoted).map(|w| w.text.as_str())
     }
 
     /// The next token, quoted or not, without consuming it.

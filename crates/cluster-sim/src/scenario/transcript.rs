@@ -10,6 +10,9 @@ use cluster_engine::{ArbitrationStep, Notice, NoticePosition};
 use super::log_entry::{Entry, EntryKind, NoticeEntry};
 use super::split_brain::{SplitBrain, SplitGroups};
 
+/// The losing side of a partition arbitrates for ever. After so many losses in a row, further attempts are no activity.
+const MAX_COUNTED_LOSSES: u32 = 3;
+
 /// Collects the log entries. Every [`Runner`](super::Runner) has one.
 #[derive(Clone, Debug, Default)]
 pub struct Transcript {
@@ -19,7 +22,9 @@ pub struct Transcript {
     recorded: VecSet<(NoticePosition, u32)>,
     split_brain: SplitBrain,
     entries: Vec<Entry>,
-    last_entry_at: Time,
+    last_activity_at: Time,
+    /// The arbitrations that were lost since anything else was logged.
+    lost_arbitrations: u32,
 }
 
 impl Transcript {
@@ -27,7 +32,7 @@ impl Transcript {
     pub fn begin(&mut self, now: Time) {
         self.started_at = Some(now);
         self.entries.clear();
-        self.last_entry_at = now;
+        self.last_activity_at = now;
     }
 
     /// When `begin` was reached.
@@ -36,10 +41,10 @@ impl Transcript {
         self.started_at
     }
 
-    /// The time of the latest entry.
+    /// The time of the latest entry, apart from arbitrations that keep being lost.
     #[must_use]
-    pub fn last_entry_at(&self) -> Time {
-        self.last_entry_at
+    pub fn last_activity_at(&self) -> Time {
+        self.last_activity_at
     }
 
     /// How often an event was reported since the start, optionally by or about one node.
@@ -129,7 +134,15 @@ impl Transcript {
     }
 
     fn insert(&mut self, at: Time, kind: EntryKind, reasons: Vec<String>) {
-        self.last_entry_at = self.last_entry_at.max(at);
+        use ArbitrationStep::{Challenge, Lost, Needed, Said};
+        let step = if let EntryKind::Notice(notice) = &kind { notice.step } else { None };
+        if !matches!(step, Some(Needed | Challenge | Said | Lost)) {
+            self.lost_arbitrations = 0;
+        }
+        if self.lost_arbitrations < MAX_COUNTED_LOSSES {
+            self.last_activity_at = self.last_activity_at.max(at);
+            self.lost_arbitrations += u32::from(step == Some(Lost));
+        }
         let at_ms = at.since(self.started_at.unwrap_or(at)).0;
         let index = self.entries.partition_point(|entry| entry.at_ms <= at_ms);
         self.entries.insert(index, Entry { at_ms, kind, reasons });

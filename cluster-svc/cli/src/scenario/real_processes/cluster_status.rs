@@ -95,7 +95,7 @@ impl ScenarioCluster {
             None => self.check_quorum_unreachable(&status).await?,
         }
         let detection = status.responses.first().map(|response| response.cluster.detection_ms);
-        let quiet = self.clock.now().since(self.listener.with_transcript(|transcript| transcript.last_entry_at()));
+        let quiet = self.clock.now().since(self.listener.with_transcript(|transcript| transcript.last_activity_at()));
         if quiet.0 < detection.unwrap_or(DEFAULT_DETECTION_MS) * QUIET_DETECTIONS {
             bail!("the last thing happened {} ms ago", quiet.0);
         }
