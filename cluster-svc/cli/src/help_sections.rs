@@ -56,8 +56,11 @@ pub(super) fn expand_help_command(mut arguments: Vec<OsString>) -> Vec<OsString>
     arguments
 }
 
-/// What to say to a line that clap has refused, if it has a verb of `lab` under another name.
+/// What to say to a line that clap has refused, if it asks for something under another name.
 pub(super) fn hint(line: &[OsString]) -> Option<&'static str> {
+    if line.get(1).is_some_and(|word| word == "why") {
+        return Some("`cluster events --why` tells what has happened, and why");
+    }
     let verb = line.iter().skip_while(|word| *word != "lab").nth(1)?.to_str()?;
     LAB_HINTS.iter().find(|(words, _)| words.contains(&verb)).map(|(_, hint)| *hint)
 }
@@ -111,5 +114,12 @@ mod tests {
         assert!(hint(&words("cluster lab pause n1")).is_some_and(|hint| hint.contains("lab freeze")));
         assert!(hint(&words("cluster --json lab continue n1")).is_some_and(|hint| hint.contains("lab thaw")));
         assert_eq!(hint(&words("cluster node pause")), None);
+    }
+
+    #[test]
+    fn guessed_commands_lead_to_the_right_ones() {
+        assert!(hint(&words("cluster why Web")).is_some_and(|hint| hint.contains("events --why")));
+        let error = crate::to_current_syntax(words("node kill n2")).expect_err("there is no such verb");
+        assert!(error.to_string().contains("`cluster lab kill n2`"), "{error}");
     }
 }

@@ -151,6 +151,9 @@ fn strip_option<'a>(arg: &'a str, name: &str) -> Option<&'a str> {
 /// The error message for a surplus argument: either an unknown verb or an unquoted name with spaces.
 fn unexpected_argument_message(noun: &str, name: Option<&str>, args: &[String], arg: &str) -> String {
     match name {
+        Some(verb @ ("add" | "kill" | "freeze" | "thaw")) if noun == "node" => {
+            format!("`cluster node` has no verb '{verb}'. In a lab, that is `cluster lab {verb} {arg}`.")
+        }
         Some(verb) if !args.iter().any(|arg| arg.starts_with('/')) => format!(
             "'{arg}' was not expected here: `cluster {noun}` has no verb '{verb}' (`cluster {noun} --help` lists them). Names with blanks need quotation marks."
         ),

@@ -62,7 +62,12 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
         let sections = [("It said", &said), ("What happened", &verdict.happened), ("Why", &verdict.reasons)];
         format!("{}.\n{}", verdict.title, sections.map(|(heading, lines)| section(heading, lines)).concat())
     })?;
-    if verdict.kind == VerdictKind::Wrong { Err(anyhow!("the forecast was wrong")) } else { Ok(()) }
+    match verdict.kind {
+        VerdictKind::Held => Ok(()),
+        VerdictKind::Wrong => Err(anyhow!("the forecast was wrong")),
+        VerdictKind::Pending => Err(anyhow!("the incident is not over, so there is no verdict yet; ask again later")),
+        VerdictKind::Superseded => Err(anyhow!("there is no verdict: another fault or a repair came in between")),
+    }
 }
 
 /// A heading with indented sentences; nothing without sentences.

@@ -38,7 +38,8 @@ fn to_text(layout: &Layout, advice: &Advice) -> String {
     let table = output::table(&columns, shown.map(|(index, candidate)| row(index + 1, candidate)));
     format!(
         "{}\n\n{table}\nThe numbers say how many of the failures are survived; the first columns weigh most. A site fails by\n\
-         losing its power, or by being cut off. A cloud witness counts as a file share apart from the nodes.\n",
+         losing its power, or by being cut off. A cloud witness counts as a file share apart from the nodes.\n\
+         A cut between two sites that both still reach the witness is not counted: try `cut site A B` in a scenario or what-if.\n",
         sentences.join("\n")
     )
 }

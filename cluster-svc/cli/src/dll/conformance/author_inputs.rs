@@ -171,11 +171,26 @@ pub(super) fn parse_properties(options: &LibraryTest) -> Result<Vec<Property>> {
     options.properties.iter().map(|arg| Property::parse(arg)).collect()
 }
 
+/// For a test that has failed: a line about the first `--property` that looks like a number, and was stored as text.
+pub(super) fn hint_at_untyped_number(arguments: &[String]) -> Option<String> {
+    let mut pairs = arguments.iter().filter_map(|argument| argument.split_once('='));
+    let (name, text) =
+        pairs.find(|(name, text)| !name.contains(':') && (text.parse::<u32>().is_ok() || *text == PORT_PLACEHOLDER))?;
+    Some(format!("{name} was given as text. If the type reads a number, write --property '{name}:DWORD={text}'.\n"))
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::process::ExitStatusExt;
 
     use super::*;
+
+    #[test]
+    fn number_without_a_type_gets_a_hint() {
+        let arguments = ["Path=/x", "Slots:DWORD=4", "Lease=45"].map(str::to_owned);
+        assert!(hint_at_untyped_number(&arguments).is_some_and(|hint| hint.contains("'Lease:DWORD=45'")));
+        assert_eq!(hint_at_untyped_number(&arguments[..2]), None);
+    }
 
     #[test]
     fn properties_have_types() {

@@ -148,7 +148,8 @@ pub(crate) fn run(options: &LibraryTest, is_json: bool, out: &mut dyn Write, pro
         &if is_json {
             format!("{}\n", report.to_json())
         } else {
-            format!("\n{}{}\n", report.findings_text(), report.summary())
+            let hint = author_inputs::hint_at_untyped_number(&options.properties).filter(|_| report.has_failed());
+            format!("\n{}{}{}\n", report.findings_text(), hint.unwrap_or_default(), report.summary())
         },
     )?;
     if let Some(path) = &options.junit {
