@@ -265,6 +265,8 @@ partial class StartClusterNodeCommand
         foreach (var name in names)
             Attempt(() =>
             {
+                if (cluster?.Lab?["EvictedNodes"]?.AsArray().Any(it => name.Equals((string)it, StringComparison.OrdinalIgnoreCase)) == true)
+                    throw new ClusterCmdletException(ERROR_INVALID_STATE, $"{name} was evicted. Add-ClusterNode {name} lets it join again.");
                 ClusterProgram.Run(["node", "start", .. LabOption(cluster), .. options.Where(it => it.IsGiven).Select(it => it.Name), "--", name]);
                 started.Add((cluster?.Url, name));
                 return null;

@@ -31,6 +31,7 @@ public static class ClusterProgram
     internal static JsonNode Run(IEnumerable<string> arguments, int failureCode = ERROR_INVALID_STATE)
     {
         var (exitCode, output, errors) = Output(arguments);
+        if (exitCode != 0 && Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal) throw refusal;
         return exitCode == 0 ? JsonNode.Parse(output.Length == 0 ? "null" : output)
             : throw new ClusterCmdletException(exitCode switch { 1 => failureCode, 2 => ERROR_INVALID_PARAMETER, 124 => ERROR_TIMEOUT, _ => exitCode }, errors);
     }
@@ -129,10 +130,14 @@ public sealed class Connection
             return Request(method, $"{path}{(path.Contains('?') ? '&' : '?')}consistent=true", null);
         var text = response.Content.ReadAsStringAsync().Result;
         if (response.IsSuccessStatusCode) return text;
-        var error = text.StartsWith('{') ? JsonNode.Parse(text)["error"] : null;
-        throw error == null ? new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, $"{Url} answers with status {(int)response.StatusCode}.")
-            : new ClusterCmdletException((int)error["code"], $"{error["message"]} ({error["name"]})", response.StatusCode == HttpStatusCode.NotFound);
+        throw ParseRefusal(text, response.StatusCode == HttpStatusCode.NotFound)
+            ?? new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, $"{Url} answers with status {(int)response.StatusCode}.");
     }
+
+    /// An error as the API and `cluster --json` write it; null for other text.
+    internal static ClusterCmdletException ParseRefusal(string text, bool isNotFound = false) =>
+        text.StartsWith('{') && JsonNode.Parse(text)["error"] is { } error
+            ? new ClusterCmdletException((int)error["code"], $"{error["message"]} ({error["name"]})", isNotFound) : null;
 
     HttpResponseMessage Transmit(HttpRequestMessage request)
     {
