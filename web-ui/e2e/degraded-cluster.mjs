@@ -87,6 +87,15 @@ await steps.step('a failed role has its button under the headline, and there is 
   await expect('command', /^cluster group online Web$/);
 });
 
+await steps.step('the board is not green while a fault is injected, and removes it', async () => {
+  await waitUntilWhole();
+  await run('resource', 'fault', 'Web Server', 'Online', 'lie');
+  await expect('headline', /^A fault is injected into Web Server/);
+  await checkPage('injected-fault');
+  await byTestId('clear-faults-Web Server').click();
+  await expect('headline', /^All well$/);
+});
+
 await steps.step('roles that wait on paused nodes are counted alike, and the headline resumes the nodes', async () => {
   await waitUntilWhole();
   const { OwnerNode: owner } = await get('/groups/Ledger');
@@ -109,6 +118,13 @@ await steps.step('roles that wait on paused nodes are counted alike, and the hea
     .click();
 });
 
+await steps.step('a trace says that it lacks the earlier calls of the node that was killed', async () => {
+  await waitUntilWhole();
+  await go('resources/Greeting/trace?range=all');
+  await expect('trace-gaps', /^Calls from before the last restart of n\d are lost/);
+  await go('');
+});
+
 await steps.step('a node that has slept through a change of the votes does not count the old ones', async () => {
   await waitUntilWhole();
   await run('lab', 'freeze', 'n1');
@@ -125,6 +141,12 @@ await steps.step('a node that has slept through a change of the votes does not c
   const text = await textOf(byTestId('quorum-explanation'));
   check(!/Quorum is kept|fails next/.test(text), text);
   await checkPage('votes-without-quorum');
+});
+
+await steps.step('without quorum no node is named for a failover', async () => {
+  await go('');
+  await byTestId('expand-Web').click();
+  await expect('placement', /Nothing fails over without quorum\.$/);
 });
 
 await steps.step('the dialog that forces quorum tells of the kill, as its what-if does', async () => {

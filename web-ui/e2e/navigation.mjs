@@ -213,6 +213,8 @@ await steps.step('the empty search field offers something, and finds what admini
     await byTestId('find').fill(word);
     await page.locator(`[role="option"][data-href="#/${address}"]`).first().waitFor();
   }
+  await byTestId('find').fill('drain n1');
+  await page.getByRole('option').first().filter({ hasText: 'Pause and drain' }).waitFor();
   await page.keyboard.press('Escape');
 });
 

@@ -1,11 +1,13 @@
 <!-- The headline, what can be done about it, the vote meter and the link diagram. -->
 <script lang="ts">
   import { healAll, onlineGroup, resumeNode, startNode } from '../api/actions';
+  import { clearFaults } from '../api/admin-actions';
   import ForceQuorum from '../quorum/ForceQuorum.svelte';
   import LinkDiagram from '../quorum/LinkDiagram.svelte';
   import VoteMeter from '../quorum/VoteMeter.svelte';
   import ForecastSentence from '../sim/components/ForecastSentence.svelte';
   import WhatIfQuestions from '../sim/components/WhatIfQuestions.svelte';
+  import { forecasts } from '../sim/forecasts.svelte';
   import { sim } from '../sim/sim.svelte';
   import { animationMs } from '../stores/appearance.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -14,7 +16,7 @@
   import { spanAt, type Headline } from '../timeline/history';
   import { replayIncident } from '../timeline/incident-replay';
   import ActionButton from '../ui/ActionButton.svelte';
-  import { formatCount, formatTime } from '../ui/format';
+  import { formatCount, formatList, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import { nodeStatus } from '../ui/pages/status';
   import { describeDamage, isVerifiedAfterOutage } from './client-results';
@@ -24,13 +26,14 @@
   const MAX_FORECAST_ROLES = 2;
   /** The client's counts are of the present. */
   const client = $derived(sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results);
+  const faulty = $derived(sim.isActive || timeline.isPast ? [] : forecasts.faultyResources);
   const unknown = (Title: string, Text: string): Headline => ({
     From: 0,
     Severity: 'Unknown',
     Title,
     Text: [{ Text }],
   });
-  /** What only the page knows comes first: that it has no answer, and what the client has found. */
+  /** What only the page knows comes first: that it has no answer, what the client has found, and injected faults. */
   const headline = $derived.by((): Headline | undefined => {
     if (sim.headline !== null) return unknown(sim.headline.title, sim.headline.text);
     if (timeline.isUnknown)
@@ -40,6 +43,12 @@
       );
     if (cluster.history === null) return unknown('Looking for the cluster', 'A moment.');
     const [damage, fromHistory] = [client === null ? null : describeDamage(client), timeline.headline];
+    if (damage === null && fromHistory?.Severity === 'Well' && faulty.length > 0)
+      return {
+        ...fromHistory,
+        Severity: 'Warning',
+        Title: `A fault is injected into ${formatList(faulty, 'resources')}.`,
+      };
     if (damage === null || fromHistory === undefined) return fromHistory;
     const title = fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
     return {
@@ -119,6 +128,15 @@
             />{/if}
           {#each paused.slice(0, 3) as { Name } (Name)}
             <ActionButton action={resumeNode(Name)} text="Resume {Name}" icon="play" testid="headline-resume-{Name}" />
+          {/each}
+          {#each faulty.slice(0, 3) as name (name)}
+            <ActionButton
+              action={clearFaults(name)}
+              text="Remove the faults of {name}"
+              icon="heal"
+              testid="clear-faults-{name}"
+              onAccepted={() => forecasts.invalidate()}
+            />
           {/each}
           {#each failedRoles.slice(0, 3) as { Name } (Name)}
             <ActionButton action={onlineGroup(Name)} text="Bring {Name} online" icon="play" testid="retry-{Name}" />

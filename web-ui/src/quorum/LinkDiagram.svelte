@@ -165,7 +165,7 @@
         <!-- Those whom a forced quorum has left out go on counting the votes that they had. -->
         {@const isLeftOut = votes === 0 && cluster.quorum?.FixQuorum === 1}
         <span class="partition">
-          {formatList(nodes, 'nodes')}: {isLeftOut ? 'left out' : formatCount(votes, 'vote')}
+          {formatList(nodes, 'nodes')}: {isLeftOut ? 'not forced' : formatCount(votes, 'vote')}
         </span>
       {/each}
     </figcaption>

@@ -43,12 +43,14 @@
 
 {#if items.length > 0}
   <ActionMenu label="Change the quorum model" icon="anchor" object="of the cluster" testid="quorum-set" {items} />
-{:else}
-  <span class="hint">A Physical Disk or a File Share Witness that is online can be made the witness.</span>
 {/if}
+<span class="hint">
+  For another witness, first add a Physical Disk or a File Share Witness to the role Cluster Group.
+</span>
 
 <style>
   .hint {
+    max-width: 16rem;
     color: var(--faint);
     font-size: 0.78125rem;
   }

@@ -15,7 +15,7 @@ export interface Conditions {
   /** When they were read, in ms since 1970. */
   Time?: number;
   /** By name; the measured times are in ms, newest first. */
-  Resources?: Record<string, { OnlineMs?: number[]; OfflineMs?: number[] }>;
+  Resources?: Record<string, { OnlineMs?: number[]; OfflineMs?: number[]; Faults?: unknown[] }>;
   [other: string]: unknown;
 }
 

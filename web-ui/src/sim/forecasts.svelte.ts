@@ -39,7 +39,8 @@ class ForecastStore {
   /** Newest first. */
   kept = $state.raw<readonly SavedForecast[]>([]);
   #tolerance = $state.raw<{ situation: string; fingerprint?: string; result: Tolerance | null } | null>(null);
-  #latestCopy: ClusterCopy | null = null;
+  #latestCopy = $state.raw<ClusterCopy | null>(null);
+  #invalidations = $state(0);
   #worker: EngineWorker | null = null;
   #isJudging = false;
 
@@ -48,6 +49,7 @@ class ForecastStore {
     const live = cluster.live;
     if (live === null || cluster.connection.kind !== 'live') return '';
     return JSON.stringify([
+      this.#invalidations,
       live.Cluster.Quorate,
       live.Nodes.map((node) => node.State),
       live.Groups.map((group) => [group.OwnerNode, group.State]),
@@ -60,6 +62,17 @@ class ForecastStore {
   #isSimulating = $derived(cluster.simulated !== null);
   /** Null while it is not known. */
   tolerance = $derived(this.#tolerance?.situation === this.#situation ? this.#tolerance.result : null);
+  /** The resources that had an injected fault when the cluster was last copied. */
+  faultyResources = $derived(
+    Object.entries(this.#latestCopy?.Conditions?.Resources ?? {}).flatMap(([name, { Faults }]) =>
+      Faults?.length ? name : [],
+    ),
+  );
+
+  /** Has the cluster copied again, after a change that no snapshot shows. */
+  invalidate(): void {
+    this.#invalidations += 1;
+  }
 
   /** Plays scenario lines on a copy. `setup` changes the copy first. */
   compute(copy: ClusterCopy, lines: string[], options: { setup?: string[]; runs?: number } = {}): Promise<Forecast> {
@@ -102,7 +115,10 @@ class ForecastStore {
 
   async #refresh(situation: string): Promise<void> {
     const isSmall = (cluster.live?.Resources.length ?? 0) <= MAX_WATCHED_RESOURCES;
-    if (!isSmall && this.kept.every((kept) => kept.isFinal)) return;
+    if (!isSmall && this.kept.every((kept) => kept.isFinal)) {
+      this.#latestCopy = null;
+      return;
+    }
     const copy = await fetchCopy();
     const at = copy.Conditions?.Time ?? 0;
     this.#latestCopy = copy;

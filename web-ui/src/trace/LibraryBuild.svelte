@@ -34,7 +34,10 @@
   async function loadNewBuild(): Promise<NonNullable<typeof outcome>> {
     const first = await ui.attempt(reloadType(type));
     if (first.problem !== null) return { text: first.problem, isBad: true };
-    const outdated = ofType(first.response as Versions).filter(({ Newest }) => Newest === false);
+    const loaded = ofType(first.response as Versions);
+    if (loaded.length === 0)
+      return { text: 'Nothing was reloaded: no resource of this type has the library open.', isBad: true };
+    const outdated = loaded.filter(({ Newest }) => Newest === false);
     const idle = outdated.filter(({ InUse }) => !InUse);
     if (idle.length > 0)
       return { text: `The new build does not load on ${nodesOf(idle)}. Nothing was interrupted.`, isBad: true };

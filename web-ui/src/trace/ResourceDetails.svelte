@@ -4,6 +4,7 @@
   import { clearFaults } from '../api/admin-actions';
   import { encodeSegment } from '../api/client';
   import type { EntryPointFault, Faults, Resource, ResourceType } from '../api/types';
+  import { forecasts } from '../sim/forecasts.svelte';
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { Refreshed } from '../stores/refreshed.svelte';
@@ -53,6 +54,13 @@
   ]);
 
   const failure = $derived(trace.failure);
+  /** A fault of the cluster, during which the resource may have failed through no fault of its own. */
+  const incident = $derived.by(() => {
+    const at = (failure?.at ?? 0) / 1000;
+    return cluster.history?.Incidents.findLast(
+      ({ Kind, From, To }) => Kind !== 'Failed' && From <= at && at <= (To ?? at),
+    );
+  });
   const status = $derived(resourceStatus(resource));
   const present = $derived(describeStatus(name, status));
   const presentText = $derived(`${present.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`);
@@ -63,6 +71,11 @@
     const what = event === undefined ? `${name}${where}` : `${name} failed${where}`;
     return { tone: 'bad', title: cause === undefined ? what : `${what}: ${describeCause(cause)}` } as const;
   });
+
+  function refreshFaults(): void {
+    faults.refresh();
+    forecasts.invalidate();
+  }
 
   function describeFault({ EntryPoint, Fault, Code, DelayMs, Once, Nodes }: EntryPointFault): string {
     const effect = {
@@ -82,7 +95,11 @@
 />
 <PageHeader {...head}>
   {#if failure !== null}
-    That was at {formatTime(failure.at / 1000)}.
+    That was at {formatTime(failure.at / 1000)}{#if incident}, during the incident <a
+        href={href(['incidents', incident.Number])}
+      >
+        “{incident.Title}”
+      </a>{/if}.
     {#if failure.isInjected}<b>The fault was injected.</b>{/if}
     {#if failure.logLine}Its code said <b>“{failure.logLine.Detail}”</b>.{:else if failure.cause === undefined}{failure
         .event?.Detail}{/if}
@@ -99,11 +116,7 @@
     Its trace has <a href={tabHref('findings')}><b>{formatCount(trace.findings.length, 'finding')}</b></a>.
   {/if}
   {#snippet below()}
-    {#if !sim.isActive}<EntryPointCalls
-        {resource}
-        canInject={cluster.lab !== null}
-        onInjected={() => faults.refresh()}
-      />{/if}
+    {#if !sim.isActive}<EntryPointCalls {resource} canInject={cluster.lab !== null} onInjected={refreshFaults} />{/if}
     <ActionMenu label="Actions" object="for {name}" testid="resource-menu-{name}" items={resourceMenu(resource)} />
   {/snippet}
   {#snippet actions()}
@@ -118,7 +131,7 @@
         action={clearFaults(name)}
         object="the injected faults"
         testid="clear-faults"
-        onAccepted={() => faults.refresh()}
+        onAccepted={refreshFaults}
       />
     </div>
   {/if}

@@ -79,6 +79,13 @@
       ].filter((thread) => thread.records.length > 0);
     }),
   );
+  /** A node keeps its trace in memory. These were down in the time range, and the page has no call of theirs from before. */
+  const restarted = $derived(
+    (cluster.history?.Nodes ?? []).flatMap(({ Name, Spans }) => {
+      const downAt = 1000 * (Spans.slice(0, -1).findLast(({ State }) => State === 'Down')?.From ?? 0);
+      return downAt > from && !trace.records.some(({ Node, StartUs }) => Node === Name && StartUs < downAt) ? Name : [];
+    }),
+  );
   const toRow = (node: TraceNode): TraceRow => ({ ...node, key: node.record.Id, calls: [node.record] });
   const rows = $derived.by(() => {
     if (filter !== 'log' && filter !== 'findings') return groupRepeats(roots);
@@ -292,7 +299,10 @@
     {#if trace.silent.length > 0}<b>
         No answer from {formatList(trace.silent, 'nodes')}: calls made there may be missing.
       </b>{/if}
-    The monitor is the process that calls the resource's code. Shaded times, in which it only polled, are shortened. Repeated
+    {#if restarted.length > 0}<b data-testid="trace-gaps">
+        Calls from before the last restart of {formatList(restarted, 'nodes')} are lost.
+      </b>{/if}
+    The monitor is the process that calls the resource's code. Shaded times, with no record but of polls, are shortened. Repeated
     successes share a row.
     <a href="{API}/resources/{encodeSegment(name)}/trace?format=perfetto" download="{name}-trace.json">
       Save for Perfetto

@@ -125,10 +125,15 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     if (isListed && words.every((word) => `${lower} ${keywords}`.split(' ').includes(word))) return 1;
     return lower.startsWith(phrase) ? 1 : words.every((word) => lower.includes(word)) ? 2 : 3;
   };
+  // Places come before actions, so that Enter after a bare name changes nothing. But "drain n1" does not mean NodeDrainStatus.
+  const tier = ({ text, note, action }: SearchResult) => {
+    const isSpeltOut = words.length > 1 && words.every((word) => text.toLowerCase().split(/:? /).includes(word));
+    if (action !== undefined) return isSpeltOut ? 1 : 3;
+    return note === 'property' && words.length > 1 && !isSpeltOut ? 2 : 0;
+  };
   const matches = candidates(words, extras)
     .filter(({ text, keywords = '' }) => words.every((word) => `${text} ${keywords}`.toLowerCase().includes(word)))
-    // Places come before actions, so that Enter after a bare name changes nothing.
-    .sort((a, b) => Number(a.action !== undefined) - Number(b.action !== undefined) || rank(a) - rank(b));
+    .sort((a, b) => tier(a) - tier(b) || rank(a) - rank(b));
   const command = parseCommand(query);
   const created = createdObject(query);
   const typed = command && {

@@ -4,6 +4,8 @@
   import type { Placement } from '../../api/types';
   import { cluster } from '../../stores/cluster.svelte';
   import { Fetched } from '../../api/fetch-on-demand.svelte';
+  import { timeline } from '../../stores/timeline.svelte';
+  import { unhealthyNodes } from '../../ui/pages/status';
 
   let { group }: { group: string } = $props();
   /** Rewrites `1 group(s)` as `1 group`. */
@@ -12,6 +14,10 @@
       count === '0' ? 'no group' : count === '1' ? '1 group' : `${count} groups`,
     );
   const placement = new Fetched<Placement>();
+  const onFailure = $derived(placement.value?.Chosen);
+  const onNodeLoss = $derived(placement.value?.ChosenOnNodeLoss);
+  /** The answer comes from the replicated state, which has no loss that the nodes have not agreed on. */
+  const isOutdated = $derived(unhealthyNodes().some(({ name }) => name === onFailure || name === onNodeLoss));
 
   $effect(() => {
     // Refetch whenever the cluster changes.
@@ -22,10 +28,19 @@
 
 <section data-testid="placement">
   <h3 class="label">If it had to fail over now</h3>
-  {#if placement.value !== null}
+  {#if timeline.quorum?.State === 'Lost'}
+    <p>Nothing fails over without quorum.</p>
+  {:else if isOutdated || timeline.isUnknown}
+    <p>That is not known until the nodes agree on who is up.</p>
+  {:else if placement.value !== null}
     <p>
-      {placement.value.Chosen === null ? 'No node could take it.' : ''}{#if placement.value.Chosen !== null}It would go
-        to <strong>{placement.value.Chosen}</strong>.{/if}
+      {#if onNodeLoss}The loss of its node would put it on <strong>{onNodeLoss}</strong>.{/if}
+      {#if onFailure}
+        A failed resource would move it to <strong>{onFailure}</strong>, unless its policy forbids that or its failovers
+        are used up (FailoverThreshold).
+      {:else}
+        No other node could take it after a resource's failure.
+      {/if}
     </p>
     <ul>
       {#each placement.value.Candidates ?? [] as candidate (candidate.Node)}

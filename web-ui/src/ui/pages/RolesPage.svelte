@@ -86,7 +86,11 @@
               </button><NameLink kind="Group" {name} />
             </th>
             <td><StateLabel {...status} /></td>
-            <td><NodeName name={status.node} /></td>
+            <td>
+              <NodeName name={status.node} />{#each status.alsoOn ?? [] as node (node)}{' and '}<NodeName
+                  name={node}
+                />{/each}
+            </td>
             <td class="optional faint">{formatCount(group.Resources.length, 'resource')}</td>
             <td class="optional">{(group.DependsOn ?? []).join(' and ')}</td>
             <td class="optional"><NameList kind="Node" names={group.PreferredOwners} none="no preference" /></td>

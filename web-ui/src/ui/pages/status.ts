@@ -23,7 +23,7 @@ export function nodeStatus(node: ClusterNode): Status {
   return { state, style: NODE_STYLES[state], isLastKnown: timeline.isUnknown };
 }
 
-export function roleStatus(group: Group): Status & { node: string } {
+export function roleStatus(group: Group): Status & { node: string; alsoOn?: string[] } {
   const lane = timeline.role(group.Name);
   const span = spanAt(lane?.Spans, timeline.at);
   if (lane === undefined || span === undefined)
@@ -32,7 +32,13 @@ export function roleStatus(group: Group): Status & { node: string } {
   const style = span.State === 'Partial' ? { ...ROLE_STYLES.Partial, label: 'Partly online' } : ROLE_STYLES[span.State];
   // A role that starts after a failure is still away, as the headline counts it.
   const isUnhealthy = span.State === 'Starting' ? outageAt(lane, timeline.at) !== undefined : style.isBad;
-  return { state: span.State, style: { ...style, isBad: isUnhealthy }, node, isLastKnown: timeline.isUnknown };
+  return {
+    state: span.State,
+    style: { ...style, isBad: isUnhealthy },
+    node,
+    alsoOn: span.AlsoOn,
+    isLastKnown: timeline.isUnknown,
+  };
 }
 
 /** The roles that run on a node, or last ran there. */
