@@ -66,9 +66,9 @@ sabotage_tests! {
     detects_unstaggered_election_timeouts: engine_sabotage(|e| e.replica = replica::Sabotage { no_turns: true, ..Default::default() }),
         RollingCrashes 62, ["majority_keeps"];
     detects_share_ahead_of_durable_entries: engine_sabotage(|e| e.share_runs_ahead = true), Reconfiguring 1330, ["heals"];
-    detects_g1_grace_without_a_majority: engine_sabotage(|e| e.grace_without_majority = true), SplitBrain 1, ["one_host", "fenced_has_stopped"];
+    detects_g1_grace_without_a_majority: engine_sabotage(|e| e.grace_without_majority = true), SplitBrain 7, ["one_host", "fenced_has_stopped"];
     detects_g2_grants_of_the_witness_ignored: engine_sabotage(|e| e.ignore_device_grants = true), SplitBrain 3, ["one_host", "fenced_has_stopped"];
-    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain 124, ["one_host", "fenced_has_stopped"];
+    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain 56, ["one_host", "fenced_has_stopped"];
     detects_g2_old_reports_trusted: engine_sabotage(|e| e.trust_old_reports = true), SplitBrain 50, ["one_host", "fenced_has_stopped"];
     detects_g3_votes_run_ahead: engine_sabotage(|e| e.votes_run_ahead = true), SplitBrain 2, ["one_host", "fenced_has_stopped"];
     detects_g5_takeover_forgotten: engine_sabotage(|e| e.forget_takeover = true), SplitBrain 43, ["one_host", "fenced_has_stopped"];
@@ -100,8 +100,8 @@ sabotage_tests! {
         w.witness_flushes_unchecked = true;
         w.witness_sends_unchecked = true;
         w.witness_check_passes = true;
-    }), DiskOnly 0, ["acknowledged_is_kept", "same_state", "one_quorum"];
-    detects_r6_failed_check_ignored: world_sabotage(|w| w.witness_ignores_failed_check = true), DiskOnly 0, ["acknowledged_is_kept", "same_state", "one_quorum"];
+    }), DiskOnly 5, ["acknowledged_is_kept", "same_state", "one_quorum"];
+    detects_r6_failed_check_ignored: world_sabotage(|w| w.witness_ignores_failed_check = true), DiskOnly 5, ["acknowledged_is_kept", "same_state", "one_quorum"];
 }
 
 /// Rules whose violation takes a sequence of events that a storm seldom generates. Each scenario passes with the rule
