@@ -118,7 +118,7 @@ fn verdict_counts_the_rest_of_an_outage_that_had_begun() {
     cluster.play(&["wait 1s", "kill n2", "wait 10s"]);
     let verdict = cluster.judge(&answer).expect("it has happened");
     assert!(!verdict.happened.iter().any(|text| text.contains("not interrupted")), "{verdict:?}");
-    assert_mentions(&verdict.happened, "Web was back on n3");
+    assert_mentions(&verdict.happened, "Web was back on n3 after another ");
 }
 
 #[test]
@@ -282,6 +282,11 @@ fn earlier_failure_is_not_put_down_to_the_question() {
     let cluster =
         Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), "set RestartAction 0 of Disk\nfail Disk");
     assert_eq!(cluster.ask("kill n1 n3").groups[0].text, "Web has failed already, and what still runs of it stops.");
+    let mut copy = cluster.copy().world(1);
+    copy.record_history();
+    copy.run_for(1_000);
+    let history = copy.history().expect("it is recorded");
+    assert_eq!(history.headlines.last().expect("there is one").title, "Web has failed.");
 }
 
 #[test]

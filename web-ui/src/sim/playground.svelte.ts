@@ -74,7 +74,13 @@ class PlaygroundStore {
       if (this.#origin?.text === sim.text)
         return [{ title: sim.title, fragment: this.#origin.address, note: 'It opens at the beginning.' }];
       const fragment = href(['learn', 'editor'], { script: await encodeLink(sim.text) });
-      return [{ title: 'The scenario', fragment, note: 'The link holds the whole script.' }];
+      return [
+        {
+          title: 'The scenario',
+          fragment,
+          note: 'The link holds the whole script as it last ran, without later edits that have mistakes.',
+        },
+      ];
     }
     const exact = {
       title: 'Exactly this run',

@@ -67,6 +67,8 @@ pub enum VerdictKind {
 /// What really became of a group, up to some time.
 struct ActualOutcome {
     away_ms: u64,
+    /// It was away already when what was forecast began; `away_ms` counts from then.
+    was_away: bool,
     /// Where it serves at that time.
     node: Option<String>,
     has_failed: bool,
@@ -133,9 +135,7 @@ pub fn verdict(forecast: &Forecast, history: &History, changed_at: Option<u64>, 
     }
     for name in &forecast.unaffected {
         let actual = history.role(name).map(|lane| ActualOutcome::new(lane, from, until));
-        let was_away =
-            |lane: &RoleLane| lane.outages.iter().any(|o| o.from + LEAD_MS < from && o.to.is_none_or(|to| to > from));
-        if let Some(actual) = actual.filter(|actual| actual.away_ms > 0 && !history.role(name).is_some_and(was_away)) {
+        if let Some(actual) = actual.filter(|actual| actual.away_ms > 0 && !actual.was_away) {
             is_wrong = true;
             happened.push(actual.describe(name, None));
         }
@@ -269,6 +269,7 @@ impl ActualOutcome {
         let last = lane.spans.iter().rfind(|span| span.from <= until);
         let mut spans = lane.spans.iter().filter(|span| (from..=until).contains(&span.from));
         ActualOutcome {
+            was_away: outages.clone().any(|outage| outage.from + LEAD_MS < from),
             away_ms: outages.map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage))).sum(),
             node: last.filter(|span| span.state.is_serving()).and_then(|span| span.node.clone()),
             is_offline: last.is_some_and(|span| span.state == RoleStatus::Offline),
@@ -300,6 +301,7 @@ impl ActualOutcome {
             }
             Some(_) | None => String::new(),
         };
-        format!("{name} was back on {node} after {}{miss}.", duration(self.away_ms))
+        let another = if self.was_away { "another " } else { "" };
+        format!("{name} was back on {node} after {another}{}{miss}.", duration(self.away_ms))
     }
 }

@@ -680,7 +680,10 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
             Activity::Stopping => Some(RoleStatus::Stopping),
         });
         let Some(known) = track.resources.get_mut(&resource.id) else { continue };
-        known.is_essential |= resource.is_top_level && resource.is_wanted && placement.status == RoleStatus::Online;
+        // Where a history begins with a failure, as in the copy of a cluster, the resource is taken to have served before.
+        let has_served = placement.status == RoleStatus::Online
+            || placement.status == RoleStatus::Failed && track.spans.last().is_none();
+        known.is_essential |= resource.is_top_level && resource.is_wanted && has_served;
         let is_starting_anew = placement.status == RoleStatus::Starting && known.spans.last() != Some(&placement);
         known.is_failure_told &= !is_starting_anew && resource.is_wanted;
         known.spans.set(now, placement);

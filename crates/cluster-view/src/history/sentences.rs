@@ -43,7 +43,7 @@ impl Draft {
             to: (!is_open).then_some(self.last_at),
             kind: first.kind.incident_kind(),
             title: title.capitalized().to_string(),
-            summary: self.summary(if is_move { &[] } else { &moves }),
+            summary: self.summary(&leading, if is_move { &[] } else { &moves }),
             nodes: leading.iter().flat_map(Step::nodes).collect::<BTreeSet<_>>().into_iter().collect(),
             roles: affected.into_iter().cloned().collect(),
             longest_outage_ms: lengths.max(),
@@ -66,7 +66,8 @@ impl Draft {
         last.into_values().filter(|item| !is_back_home(item) && !item.has_no_host).collect()
     }
 
-    fn summary(&self, moves: &[&Item]) -> String {
+    /// What followed from the `leading` steps, which the title has.
+    fn summary(&self, leading: &[Step], moves: &[&Item]) -> String {
         let has = |kind| self.steps.iter().skip(1).any(|step| step.kind == kind);
         let moved: BTreeSet<&String> = self.moves().into_iter().map(|item| &item.name).collect();
         let is_restarted = |(name, outage): &(&String, &Outage)| {
@@ -80,15 +81,14 @@ impl Draft {
         let has_no_host = |item: &&Item| item.has_no_host && self.away.contains_key(&item.name);
         let hostless: BTreeSet<&String> =
             self.items(StepKind::Assigned).filter(has_no_host).map(|item| &item.name).collect();
-        let is_down = |name: &&String| self.away.contains_key(*name) || !self.ended.contains_key(*name);
-        let failed: BTreeSet<&String> =
-            self.items(StepKind::LeftFailed).map(|item| &item.name).filter(is_down).collect();
+        let failed: BTreeSet<&String> = self.items(StepKind::LeftFailed).map(|item| &item.name).collect();
         let clause_of = |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
             clause_of(StepKind::DrainFailed),
             clause_of(StepKind::Evicted),
             self.is_quorum_lost.then(|| text!("quorum was lost")),
-            has(StepKind::Forced).then(|| text!("quorum was forced")),
+            (has(StepKind::Forced) && leading.iter().all(|step| step.kind != StepKind::Forced))
+                .then(|| text!("quorum was forced")),
             self.steps
                 .iter()
                 .find(|step| step.kind == StepKind::RanTwice)

@@ -34,7 +34,7 @@
   <section class="board" aria-label="Faults compared" data-testid="faults">
     <header>
       <h2>Faults compared</h2>
-      <span class="soft">a stroke is one run of the role that is away for longest</span>
+      <span class="soft">a stroke is one run of the slowest role that comes back</span>
       <span class="axis" aria-hidden="true">
         {#each ticks as tick (tick)}<i style:left={x(tick)}>{tick === 0 ? '0' : `${tick / 1000} s`}</i>{/each}
       </span>

@@ -57,7 +57,7 @@
         <dd class="wrong" data-testid="forecast-reasons">{verdict.Reasons.join(' ')}</dd>
       {/if}
       <dt>It assumed</dt>
-      <dd data-testid="forecast-assumed">{forecast.Assumed.join(' ')}</dd>
+      <dd data-testid="forecast-assumed">Before what was asked: {forecast.Assumed.join(' ')}</dd>
       <dt>It left out</dt>
       <dd data-testid="forecast-left-out">{forecast.LeftOut.join(' ')}</dd>
     </dl>

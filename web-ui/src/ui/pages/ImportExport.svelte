@@ -79,8 +79,8 @@
       </label>. Nothing is changed before you say so.
     </p>
     <label>
-      <input type="checkbox" bind:checked={isExact} onchange={() => runImport(true)} /> Restore exactly: what the file does
-      not have is deleted
+      <input type="checkbox" bind:checked={isExact} onchange={() => runImport(true)} /> Restore exactly: in the keys of the
+      file, also delete what it does not have. Roles and other objects of the cluster stay
     </label>
     {#if problem !== null}<p class="problem" role="alert">{problem}</p>{/if}
     {#if report !== null}
