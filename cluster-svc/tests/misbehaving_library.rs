@@ -179,10 +179,12 @@ impl Drop for Service {
 }
 
 fn resource_body(name: &str, group: &str, misbehaviour: &str) -> Value {
+    // A leak shows only if its calls to the service end, so they must not race the limits that the other cases wait for.
+    let (deadlock_ms, pending_ms) = if misbehaviour.starts_with("leaks-") { (30_000, 30_000) } else { (1_000, 500) };
     json!({
         "Name": name, "Group": group, "ResourceType": "Misbehave", "SeparateMonitor": true,
         "Properties": {
-            "RestartAction": 0, "DeadlockTimeout": 1000, "PendingTimeout": 500, "LooksAlivePollInterval": 50,
+            "RestartAction": 0, "DeadlockTimeout": deadlock_ms, "PendingTimeout": pending_ms, "LooksAlivePollInterval": 50,
             "IsAlivePollInterval": 100,
         },
         "Parameters": { "Misbehaviour": misbehaviour },

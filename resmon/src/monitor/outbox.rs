@@ -282,7 +282,8 @@ mod tests {
         let mut bytes = Vec::new();
         std::thread::scope(|scope| {
             scope.spawn(|| outbox.write_to(&mut bytes));
-            outbox.drain(Duration::from_secs(10));
+            // Closing discards what is not written yet, so only the test runner's limit may end this wait.
+            outbox.drain(Duration::from_secs(3_600));
             outbox.close();
         });
         let mut rest = bytes.as_slice();

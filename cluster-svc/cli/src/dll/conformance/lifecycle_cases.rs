@@ -21,6 +21,8 @@ pub(super) const BASIC: &str = "online and offline";
 const CYCLES: u32 = 10;
 /// How long an online resource is observed; long enough for several of each poll.
 const OBSERVATION_TIME: Duration = Duration::from_millis(300);
+/// IsAlive is then called this often, since a busy machine may have left the monitor no time to poll.
+const MIN_POLLS: u32 = 5;
 /// Delays between a call and the Terminate that interrupts it.
 const TERMINATE_DELAYS_MS: [u64; 12] = [0, 0, 1, 2, 3, 5, 8, 13, 21, 50, 120, 300];
 /// Delays between sending a control code and Terminate, used in rotation.
@@ -123,6 +125,11 @@ fn stays_online_while_polled(fixture: &mut CaseFixture) -> CaseResult {
     harness.online(id)?;
     if let Some(status) = harness.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("the resource did not stay online: {}", describe_status(status));
+    }
+    for _ in 0..MIN_POLLS {
+        if !harness.is_alive(id)? {
+            bail!("the resource did not stay online: IsAlive says no");
+        }
     }
     harness.offline(id)?;
     fixture.close(harness, id)?;
