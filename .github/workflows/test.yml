@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
-      - run: ./test.sh
+      - run: ./test.sh --full
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -16,11 +16,22 @@ mod test_counts;
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
-    /// The steps to run [default: all, but those marked "long" only with --long]
+    /// The steps to run [default: all, but those marked "full" or "long" only with that option]
     steps: Vec<Step>,
-    /// Twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing, the benchmark and the packages. Takes hours
+    /// Also the slowest system tests (.config/nextest.toml), six times the storms, and the steps that compile all code once more
+    #[arg(long)]
+    full: bool,
+    /// --full, with twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing, the benchmark and the packages. Takes hours
     #[arg(long)]
     long: bool,
+}
+
+/// How much is run. Each includes the one before.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Suite {
+    Default,
+    Full,
+    Long,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -45,11 +56,11 @@ enum Step {
     Book,
     /// Examples in doc comments
     Doctest,
-    /// rustdoc; a warning is an error
+    /// (full) rustdoc; a warning is an error
     Doc,
-    /// The code compiles for macOS, and for Linux on ARM with musl
+    /// (full) The code compiles for macOS, and for Linux on ARM with musl
     Targets,
-    /// The FFI layer of resapi under Miri; skipped without a nightly toolchain
+    /// (full) The FFI layer of resapi under Miri; skipped without a nightly toolchain
     Miri,
     /// cargo-fuzz (long): 10 s for each target, ten minutes with --long. The step `test` replays the corpus
     Fuzz,
@@ -63,7 +74,9 @@ enum Step {
     Clone,
 }
 
-/// What `--long` sets for the tests, unless the caller has (docs/testing.md).
+/// What is set for the tests without `--full`, unless the caller has set it (docs/testing.md).
+const DEFAULT_ENVIRONMENT: [(&str, &str); 1] = [("WOLFDEN_SEEDS", "50")];
+/// The same with `--long`.
 const LONG_ENVIRONMENT: [(&str, &str); 10] = [
     ("WOLFDEN_ARBITRATION_SEEDS", "5000"),
     ("WOLFDEN_VERIFIER_RUNS", "20"),
@@ -80,8 +93,13 @@ const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux
 
 /// Exits with 0 if nothing has failed.
 pub(crate) fn run_steps(options: &Options) -> ! {
+    let suite = match (options.long, options.full) {
+        (true, _) => Suite::Long,
+        (false, true) => Suite::Full,
+        (false, false) => Suite::Default,
+    };
     let is_selected = |step: &&Step| match options.steps.as_slice() {
-        [] => options.long || !matches!(step, Step::Fuzz | Step::Bench | Step::Dist | Step::Publish | Step::Clone),
+        [] => step.smallest_suite() <= suite,
         named => named.contains(step),
     };
     let (mut total, mut summary) = (Tally::default(), Vec::new());
@@ -89,7 +107,7 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         let name = format!("{step:?}").to_lowercase();
         println!("\n=== {name}");
         let start = Instant::now();
-        let tally = step.run(options.long).unwrap_or_else(|error| {
+        let tally = step.run(suite).unwrap_or_else(|error| {
             eprintln!("error: {error:#}");
             Tally::FAILED
         });
@@ -98,13 +116,33 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }
+    if suite == Suite::Default && options.steps.is_empty() {
+        summary.push("Not run without --full: the slowest system tests, most storms, doc, targets, miri.".to_owned());
+    }
     println!("\n{}\n{total}", summary.join("\n"));
     std::process::exit(i32::from(total.failed > 0))
 }
 
 impl Step {
+    fn smallest_suite(self) -> Suite {
+        match self {
+            Step::Fmt
+            | Step::Codegen
+            | Step::Workflows
+            | Step::Deny
+            | Step::Advisories
+            | Step::Web
+            | Step::Clippy
+            | Step::Test
+            | Step::Book
+            | Step::Doctest => Suite::Default,
+            Step::Doc | Step::Targets | Step::Miri => Suite::Full,
+            Step::Fuzz | Step::Bench | Step::Dist | Step::Publish | Step::Clone => Suite::Long,
+        }
+    }
+
     /// A step without tests of its own counts as one.
-    fn run(self, long: bool) -> Result<Tally> {
+    fn run(self, suite: Suite) -> Result<Tally> {
         match self {
             Step::Fmt => {
                 ensure_component("fmt", "rustfmt")?;
@@ -125,7 +163,7 @@ impl Step {
                 ensure_component("clippy", "clippy")?;
                 run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
             }
-            Step::Test => return test(long),
+            Step::Test => return test(suite),
             Step::Book => match book::ensure_tools() {
                 Err(error) if std::env::var_os("CI").is_none() => {
                     println!("SKIPPED: {error}");
@@ -140,7 +178,7 @@ impl Step {
             Step::Targets => OTHER_TARGETS.into_iter().try_for_each(check_target)?,
             Step::Miri => return miri(),
             Step::Fuzz => {
-                let seconds = if long { 600 } else { 10 };
+                let seconds = if suite == Suite::Long { 600 } else { 10 };
                 fuzz::run_targets(&fuzz::Options { targets: Vec::new(), seconds, merge: false })?;
             }
             Step::Bench => crate::bench(&[])?,
@@ -193,7 +231,7 @@ fn test_web() -> Result<Tally> {
     run_junit(vitest.arg(&report), &report)
 }
 
-fn test(long: bool) -> Result<Tally> {
+fn test(suite: Suite) -> Result<Tally> {
     ensure_cargo_plugin("nextest", "0.9.143")?;
     web::build()?;
     web::install_packages(&root().join("tests/azurite"))?;
@@ -204,7 +242,13 @@ fn test(long: bool) -> Result<Tally> {
     }
     let mut nextest = cargo("nextest run --locked --workspace --profile ci");
     nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
-    nextest.envs(LONG_ENVIRONMENT.into_iter().filter(|(name, _)| long && std::env::var_os(name).is_none()));
+    let environment: &[_] = match suite {
+        Suite::Default => &DEFAULT_ENVIRONMENT,
+        Suite::Full => &[],
+        Suite::Long => &LONG_ENVIRONMENT,
+    };
+    nextest.envs(environment.iter().copied().filter(|(name, _)| std::env::var_os(name).is_none()));
+    nextest.args((suite >= Suite::Full).then_some("--ignore-default-filter"));
     if succeeds(Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"])) {
         // Labs wait most of the time: with a network namespace each, several run at once, and storms use the idle processors.
         let runner = format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_"));
