@@ -175,7 +175,7 @@ fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
 fn role_that_was_away_already_is_told_with_the_fault_that_moves_it() {
     let Run { history, .. } = play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
     let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
-    assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", ""));
+    assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", "Web was left failed"));
     assert!(death.summary.starts_with("Web moved to n"), "{}", describe(&history));
     // The length of its outage belongs to the incident that began it.
     let has_return = |steps: &[IncidentStep]| steps.iter().any(|step| step.label == "Web is back");
