@@ -385,3 +385,20 @@ fn outage_of_a_frozen_node_begins_with_its_silence() {
     let outages: Vec<_> = outages.map(|outage| (outage.length(history.to), outage.is_exact)).collect();
     assert_eq!(outages, [(1_300, false)], "{history:#?}");
 }
+
+/// The lines are Wolfden's own. After its restart alpha repeats the entries since its snapshot, which lack beta's first join.
+#[test]
+fn second_join_within_seconds_is_not_taken_for_the_first() {
+    let lines = [
+        "00.000 INFO  [CS] Starting the Cluster service: node 1 'alpha', incarnation 1",
+        "01.000 INFO  [NODE] Node 'beta' is up (Join Succeeded).",
+        "02.000 INFO  [RCM] TransitionToState(App) OnlineCallIssued-->Online.",
+        "05.000 ERR   [RGP] Cluster node 'beta' was removed from the active failover cluster membership. (event 1135)",
+        "07.000 INFO  [CS] Starting the Cluster service: node 1 'alpha', incarnation 2",
+        "02.000 INFO  [RCM] TransitionToState(App) OnlineCallIssued-->Online.",
+        "08.000 INFO  [NODE] Node 'beta' is up (Join Succeeded).",
+    ];
+    let mut events = events(&import(&[&log(None, &lines)], false));
+    events.retain(|event| event.contains("beta") || event.contains("App"));
+    assert_eq!(events, ["alpha: beta Up", "alpha: App Online", "alpha: beta Down", "alpha: beta Up"]);
+}

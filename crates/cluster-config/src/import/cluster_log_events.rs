@@ -95,6 +95,7 @@ struct Line<'a> {
     writer: usize,
     sequence: usize,
     is_missed: bool,
+    is_from_wolfden: bool,
     text: &'a str,
 }
 
@@ -143,7 +144,8 @@ impl<'a> Log<'a> {
         self.previous_at = at;
         // A Wolfden node that catches up logs what it has missed with the times of then, when it did not run.
         let is_missed = at < self.started_at;
-        let line = Line { at, writer: self.writers.len().saturating_sub(1), sequence: self.sequence, is_missed, text };
+        let (writer, is_from_wolfden) = (self.writers.len().saturating_sub(1), self.started_at != Time(0));
+        let line = Line { at, writer, sequence: self.sequence, is_missed, is_from_wolfden, text };
         if at > self.latest_at {
             self.latest_at = at;
             self.activity.entry(line.writer).or_default().push(at);
@@ -192,7 +194,8 @@ impl<'a> Log<'a> {
             for fact in interpret(found, node.as_deref(), names).unwrap_or_default() {
                 let event = Event { at: line.at, node: node.clone(), fact, text: line.text.to_owned() };
                 let (is_agreed, is_first_hand) = (found.is_agreed || line.is_missed, !line.is_missed);
-                views.reports.push(Report { event, sequence: (file, line.sequence), is_agreed, is_first_hand });
+                let (sequence, has_exact_time) = ((file, line.sequence), line.is_from_wolfden);
+                views.reports.push(Report { event, sequence, is_agreed, is_first_hand, has_exact_time });
             }
         }
         let warning =

@@ -45,6 +45,8 @@ pub(super) struct Report {
     pub(super) is_agreed: bool,
     /// The node ran at the time; otherwise it learned of the event when it caught up.
     pub(super) is_first_hand: bool,
+    /// Every report of this event has the same time, as with Wolfden's nodes. One with another time is another event.
+    pub(super) has_exact_time: bool,
 }
 
 impl NodeViews {
@@ -299,7 +301,8 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
         let positions = reached.entry((topic.clone(), report.sequence)).or_default();
         let position = positions.iter().rfind(|(kind, _)| *kind == discriminant(&event.fact)).map(|(_, index)| *index);
         let earlier = by_topic.entry(topic).or_default();
-        let is_recent = |index: &usize| kept[*index].event.at.0 + DUPLICATE_WINDOW_MS >= event.at.0;
+        let window_ms = if report.has_exact_time { 0 } else { DUPLICATE_WINDOW_MS };
+        let is_recent = |index: &usize| kept[*index].event.at.0 + window_ms >= event.at.0;
         let equal: Vec<usize> = earlier
             .iter()
             .rev()
@@ -307,7 +310,7 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
             .take_while(is_recent)
             .filter(|index| kept[*index].event.fact == event.fact)
             .collect();
-        // Wolfden's nodes log an event with the same time. Otherwise the oldest match counts.
+        // An excerpt may not show that its times are exact, so a match at the same time counts before the oldest.
         let unmatched = || equal.iter().rev().copied().filter(|index| Some(*index) > position);
         let twin = unmatched().find(|index| kept[*index].event.at == event.at).or_else(|| unmatched().next());
         // One node has several wordings for one event.
