@@ -173,7 +173,7 @@ fn nodes_join_are_evicted_and_return() {
         "west east north"
     );
     let assert_up = |lab: &Lab, name: &str, id: &str| {
-        let node = lab.get(&format!("/nodes/{name}"));
+        let node = lab.request_ok("GET", &format!("/nodes/{name}"), Value::Null);
         assert_eq!((&node["State"], &node["Id"]), (&json!("Up"), &json!(id)), "{node}");
     };
     for (name, id) in [("west", "1"), ("east", "2"), ("north", "3")] {
@@ -229,6 +229,22 @@ fn nodes_join_are_evicted_and_return() {
     lab.shutdown();
     let lab = up(&test_dir, "--node east");
     assert_up(&lab, "east", "2");
+    lab.shutdown();
+}
+
+#[test]
+fn named_node_returns_although_the_previous_lab_missed_its_eviction() {
+    let test_dir = TestDir::new();
+    let lab = up(&test_dir, "--node west --node east --node north");
+    lab.request_ok("PATCH", "/cluster", json!({ "Properties": { "AddEvictDelay": 0 } }));
+    let node_list = test_dir.lab_dir().join("nodes.json");
+    let before = std::fs::read(&node_list).expect("the lab has written it");
+    evict(&lab, "east");
+    lab.shutdown();
+    std::fs::write(&node_list, before).expect("the folder is writable");
+
+    let lab = up(&test_dir, "--node east");
+    assert_eq!(lab.request_ok("GET", "/nodes/east", Value::Null)["State"], "Up");
     lab.shutdown();
 }
 

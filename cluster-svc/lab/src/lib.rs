@@ -279,6 +279,7 @@ impl RunningLab {
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
         tokio::spawn(status_poll::run(Arc::clone(state), records));
         cloud_witness::resume(state).map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
+        let named_members = node_process::named_members(state);
         node_process::start_all(state).await?;
         let routes = routes::routes(Arc::clone(state), &self.authenticator);
         let tls = api_tls::acceptor(state.token.clone().into_watch(), Ipv4Addr::LOCALHOST.into());
@@ -289,7 +290,13 @@ impl RunningLab {
             }
         });
         let timeout = if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
-        if tokio::time::timeout(timeout, status_poll::wait_until_all_up(state)).await.is_err() {
+        let all_up = async || tokio::time::timeout(timeout, status_poll::wait_until_all_up(state)).await.is_ok();
+        let mut are_all_up = all_up().await;
+        if are_all_up && !named_members.is_empty() {
+            state.readmit(named_members).await;
+            are_all_up = all_up().await;
+        }
+        if !are_all_up {
             let text = "not every node has become a member yet; see their logs";
             state.emit_warning(text.into(), None);
             if state.options.is_detached {

@@ -61,6 +61,18 @@ impl LabState {
         Ok(name)
     }
 
+    /// Adds those of these nodes again that turn out to be evicted: the previous lab may have ended before it learned of that.
+    pub(super) async fn readmit(self: &Arc<LabState>, nodes: Vec<String>) {
+        for name in nodes {
+            let request = NewNode { name: Some(name.clone()), subnets: Vec::new() };
+            match Arc::clone(self).add_node(request).await {
+                Ok(_) => {}
+                Err(refusal) if refusal.code == win32::ERROR_CLUSTER_NODE_EXISTS => {}
+                Err(refusal) => self.emit_warning(format!("{name} may be no member: {refusal}"), Some(&name)),
+            }
+        }
+    }
+
     async fn add_new_node(
         self: &Arc<LabState>,
         others: &[NodeRecord],

@@ -232,6 +232,13 @@ fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     (members, returning)
 }
 
+/// The nodes that the options name, and that were members as far as the previous lab knew.
+pub(super) fn named_members(lab: &LabState) -> Vec<String> {
+    let members = lab.member_names();
+    let named = lab.options.node_names.iter().map(|name| lab.resolve_name(name));
+    named.filter(|name| members.contains(name) && has_node(&lab.directory.join(name))).collect()
+}
+
 /// The members that the options leave out.
 pub(super) fn left_stopped(lab: &LabState) -> Vec<String> {
     let (started, _) = nodes_to_start(lab);
