@@ -281,6 +281,35 @@ fn cuts_that_lie_apart_are_steps_of_their_own() {
 }
 
 #[test]
+fn frozen_service_is_told_apart_from_a_frozen_machine() {
+    let Run { history, .. } = play("after 1s\nfreeze n1\nafter 10s");
+    let extent = "Only the Cluster service was suspended, so resources may run until its lease ends.";
+    assert_has_step(&history, &format!("n1 was frozen. It ran Web. {extent}"));
+}
+
+#[test]
+fn removal_that_had_to_wait_for_quorum_does_not_understate_the_silence() {
+    let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 15s\nstart n2\nafter 30s");
+    assert_has_step(&history, "The others had not heard n1 for more than 1.0 s, so they removed it.");
+}
+
+#[test]
+fn orderly_stop_of_the_cluster_is_no_loss_of_quorum() {
+    let Run { history, .. } = play("after 1s\nstop cluster\nafter 20s");
+    assert_eq!(headline(&history, 20_000).title, "The cluster is stopped. Nothing runs.");
+}
+
+#[test]
+fn reasons_that_are_left_out_are_counted() {
+    let roles =
+        ["A", "B", "C", "D"].map(|role| format!("group {role} on n1\nresource R{role} in {role}\nonline {role}\n"));
+    let Run { history, .. } =
+        play_checked(&format!("nodes 3\n{}begin\nafter 1s\nkill n1\nafter 10s\n", roles.concat()));
+    let reasons: Vec<&String> = history.incidents[0].steps.iter().flat_map(|step| &step.why).collect();
+    assert!(reasons.iter().any(|reason| reason.starts_with("for the reasons of 1 more")), "{reasons:#?}");
+}
+
+#[test]
 fn thaw_is_one_incident() {
     let Run { history, .. } = play("freeze n1\nafter 10s\nthaw n1\nafter 10s");
     assert_eq!(titles(&history), ["n1 was frozen", "n1 was thawed"]);

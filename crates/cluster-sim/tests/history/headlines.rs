@@ -59,6 +59,7 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
         "Everything runs" => does_everything_run(moment) && moment.roles.iter().any(Role::serves),
         "Nothing runs" => !moment.roles.iter().any(Role::serves),
         "Quorum is lost" | "There is no quorum" => !moment.has_quorum(),
+        "The cluster is stopped" => moment.nodes.iter().all(|node| node.service == Service::Down),
         "Quorum is in doubt" => moment.nodes.iter().any(|node| node.has_lease_or_grace),
         "Quorum was forced, and another side has quorum too" => {
             moment.nodes.iter().any(|node| node.has_lease && !node.is_of_newest_lineage)

@@ -171,6 +171,10 @@ impl StepCheck<'_> {
         Some(match sentence {
             "Quorum was lost" => truth.during(at, self.end).iter().any(|moment| !moment.has_quorum()),
             "Quorum was back" => now().any(|moment| moment.nodes.iter().any(|node| node.has_lease_or_grace)),
+            "Only the Cluster service was suspended, so resources may run until its lease ends" => {
+                let freezes = |a: &Node, b: &Node| a.service != b.service && b.service == Service::Frozen;
+                !changed_nodes(truth, at, at + SAME_STEP_MS, freezes).is_empty()
+            }
             // These explain the sentence before them.
             "No record tells why" | "Its copy of the database counts from now on" => true,
             _ if sentence.ends_with(" needed") || sentence.starts_with("Enough votes") => self.incident.is_quorum_lost,

@@ -7,6 +7,7 @@ use cluster_api::Guid;
 use super::fold::Fold;
 use super::nodes::{Evidence, NodeTrack, Votes};
 use super::output::{Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus};
+use super::record::Process;
 use super::roles::RoleTrack;
 use super::sentences::{describe_length, describe_missing_votes};
 use super::text::{CutTense, format_duration, list, node, nodes, plural, role, roles, text};
@@ -117,7 +118,12 @@ impl Fold {
             Some(QuorumStatus::Lost) => {
                 let is_forming =
                     self.incidents.of_quorum.is_none() && self.nodes.values().all(|node| node.incident.is_none());
-                let mut title = vec![text!(if is_forming { "There is no quorum." } else { "Quorum is lost." })];
+                let is_stopped = self.nodes.values().all(|node| node.process == Some(Process::Stopped));
+                let mut title = vec![text!(match (is_forming, is_stopped) {
+                    (true, _) => "There is no quorum.",
+                    (false, true) => "The cluster is stopped.",
+                    (false, false) => "Quorum is lost.",
+                })];
                 if !may_run {
                     title.push(text!("Nothing runs."));
                     problems.truncate(self.node_problems().len());

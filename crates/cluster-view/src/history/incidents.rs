@@ -20,7 +20,7 @@ const SAME_STEP_MS: u64 = 200;
 /// A repair joins the one before it if that was at most this long ago, and no fault lies between them.
 const SAME_REPAIR_MS: u64 = 30_000;
 /// Of this many objects of a step, the reasons are kept.
-const MAX_EXPLAINED: usize = 3;
+pub(super) const MAX_EXPLAINED: usize = 3;
 
 /// The latest incidents.
 #[derive(Clone, Debug, Default)]

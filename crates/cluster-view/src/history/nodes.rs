@@ -348,6 +348,10 @@ impl Fold {
             (NodeStatus::Frozen, _) => Some(StepKind::Thawed),
             _ => None,
         };
+        let detail = match node.process {
+            Some(Process::ServiceFrozen) if cause == Some(StepKind::Frozen) => "the Cluster service".to_owned(),
+            _ => fatal_error.filter(|_| cause == Some(StepKind::ShutDown)).unwrap_or_default(),
+        };
         let mut incident = node.incident;
         if let Some(kind) = repair {
             let lacks_quorum = self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
@@ -358,8 +362,7 @@ impl Fold {
             incident = Some(number);
         }
         if let Some(kind) = cause {
-            let (roles, detail) = (self.roles_serving_on(name), fatal_error.unwrap_or_default());
-            let item = Item { roles, detail, ..Item::named(name) };
+            let item = Item { roles: self.roles_serving_on(name), detail, ..Item::named(name) };
             // A service notices that it has hung when it is thawed.
             match self.incidents.just_repaired(self.now).filter(|_| kind == StepKind::ShutDown) {
                 Some(number) => self.incidents.add(*incident.insert(number), self.now, kind, item),
@@ -474,7 +477,10 @@ impl Fold {
         let is_timed = (is_long_lost || !self.nodes.iter().any(hears))
             && membership.detection_ms > 0
             && self.incidents.of_forcing != Some(number);
-        let detail = if is_timed { format_duration(membership.detection_ms) } else { String::new() };
+        // Nobody is removed while there is no quorum.
+        let bound = if is_long_lost && lost_ms > 2 * membership.detection_ms { "more than " } else { "" };
+        let detail =
+            if is_timed { format!("{bound}{}", format_duration(membership.detection_ms)) } else { String::new() };
         self.incidents.add(number, self.now, StepKind::Removed, Item { detail, ..Item::named(name) });
     }
 

@@ -321,7 +321,11 @@ impl Step {
             let subject = if self.items.len() > 1 { format!("{}: ", item.name) } else { String::new() };
             item.why.iter().map(|reason| format!("{subject}{reason}")).collect::<Vec<_>>()
         };
-        let why = self.items.iter().flat_map(explain).collect();
+        let mut why: Vec<String> = self.items.iter().flat_map(explain).collect();
+        let left_out = self.items.len().saturating_sub(super::incidents::MAX_EXPLAINED);
+        if left_out > 0 && !why.is_empty() {
+            why.push(format!("for the reasons of {left_out} more, see the events (`cluster events --reasons`)"));
+        }
         IncidentStep { at: self.at, phase: self.kind.phase(), label: self.label(), text, why }
     }
 
@@ -350,6 +354,11 @@ impl Step {
             text!("{} ran {}.", they, roles(self.roles()))
         };
         match self.kind {
+            StepKind::Frozen if is_alike && !first.detail.is_empty() && !self.roles().is_empty() => {
+                let extent =
+                    text!("Only {} was suspended, so resources may run until its lease ends.", first.detail.as_str());
+                vec![text!("*{}.*", clause), ran, extent]
+            }
             StepKind::Killed
             | StepKind::Crashed
             | StepKind::Restarted
