@@ -30,6 +30,12 @@ pub(crate) enum StepError {
     ForbiddenCall { resource: String, node: String, call: String, place: String, advice: String },
     #[error("'{placeholder}' names no {noun}; declare it above with: resource NAME of \"{type_name}\" in GROUP")]
     NoProvider { placeholder: String, noun: &'static str, type_name: &'static str },
+    #[error("{path} exists")]
+    FileExists { path: String },
+    #[error("there is no {path}")]
+    FileMissing { path: String },
+    #[error("the path must begin with {{dir}}, {{disk:NAME}} or /")]
+    RelativePath,
     #[error("no resource of the types under test is online or comes online, so a storm would test nothing")]
     NothingOnline,
     /// `unmet` says what is wrong with a resource that was online before the storm.

@@ -13,7 +13,7 @@
 //! ```
 //!
 //! The language is that of `cluster scenario run` (`cluster scenario forms` lists its lines). In a private property of
-//! such a resource, `{dir}` is an empty folder that is removed at the end. Resources `of "Physical Disk"` and
+//! such a resource and in `expect file`, `{dir}` is an empty folder that is removed at the end. Resources `of "Physical Disk"` and
 //! `of "IP Address"` need no library; `{disk:NAME}` is the path of one, and `{address:NAME}` the address.
 
 use std::time::Duration;
@@ -88,7 +88,7 @@ impl LibraryRunner<'_> {
         Ok(result?)
     }
 
-    /// Replaces the placeholders in the value of a private property.
+    /// Replaces the placeholders in a path, or in the value of a private property.
     fn expand(&self, text: &str) -> Result<String, StepError> {
         let host = self.0.host.borrow();
         let mut text = text.replace(DIR_PLACEHOLDER, &host.subdir("files").display().to_string());
@@ -107,6 +107,19 @@ impl LibraryRunner<'_> {
             }
         }
         Ok(text)
+    }
+
+    fn check_file(&self, path: &str, should_exist: bool) -> Result<(), StepError> {
+        let path = self.expand(path)?;
+        // A misspelt placeholder would make `expect no file` hold for ever.
+        if !std::path::Path::new(&path).is_absolute() {
+            return Err(StepError::RelativePath);
+        }
+        match (std::fs::symlink_metadata(&path).is_ok(), should_exist) {
+            (true, false) => Err(StepError::FileExists { path }),
+            (false, true) => Err(StepError::FileMissing { path }),
+            (true, true) | (false, false) => Ok(()),
+        }
     }
 
     /// The nodes that a fault names; all of them if it names none.
@@ -230,10 +243,16 @@ impl Runner for LibraryRunner<'_> {
     }
 
     fn check(&mut self, condition: &Condition) -> Result<(), StepError> {
+        if let Condition::File { path } = condition {
+            return self.check_file(path, true);
+        }
         Ok(self.0.runner.check(condition)?)
     }
 
     fn check_not(&mut self, condition: &Condition) -> Result<(), StepError> {
+        if let Condition::File { path } = condition {
+            return self.check_file(path, false);
+        }
         Ok(self.0.runner.check_not(condition)?)
     }
 

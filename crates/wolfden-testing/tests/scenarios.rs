@@ -112,3 +112,16 @@ fn c_type_runs_on_a_disk_behind_an_address() {
     let report = run(&format!("{setup}begin\nonline Box\nuntil event 1069"));
     assert_eq!(report.failures, [], "{:#?}", report.log);
 }
+
+#[test]
+fn files_are_expected_to_exist_or_not() {
+    assert_eq!(run(&["begin", "expect file {dir}", "expect no file {dir}/lock"]).failures, []);
+    for (line, reason) in [
+        ("expect no file {dir}", "files exists"),
+        ("expect file {dir}/lock", "there is no /"),
+        ("expect no file {dri}/lock", "must begin with {dir}"),
+    ] {
+        let failures = format!("{:?}", run(&["begin", line]).failures);
+        assert!(failures.contains(reason), "{line}: {failures}");
+    }
+}

@@ -260,7 +260,7 @@ const VERBS: &[Verb] = &[
          expect [no] step STEP [at NODE] | expect NODE runs RESOURCE | expect NODE runs nothing | \
          expect votes NODE... [witness] | expect witness on NODE | expect witness nowhere | \
          expect quorum kept|lost at NODE | expect network NETWORK [of NODE] STATE | expect acknowledged | expect unanswered | expect refused [CODE] | \
-         expect outage of GROUP [below|above] SPAN | \
+         expect outage of GROUP [below|above] SPAN | expect [no] file PATH | \
          expect [no] split brain [of GROUP] [above|below SPAN] | \
          expect refused CODE: ORDER | expect broken INVARIANT",
         Section::Anywhere,

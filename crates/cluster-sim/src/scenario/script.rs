@@ -590,6 +590,8 @@ pub enum Condition {
     },
     /// This invariant has been broken, and the run has gone on.
     Broken { invariant: String },
+    /// A file or a folder exists. The path has the placeholders of `wolfden-test`, which alone can check it.
+    File { path: String },
     /// The result of the last client write.
     Write(WriteOutcome),
     /// A resource actually runs in the monitors of a node, or nothing does, whatever the cluster state says.

@@ -174,7 +174,11 @@ impl Runner for SimRunner {
     }
 
     fn check_not(&mut self, condition: &Condition) -> Result<(), SimError> {
-        if self.evaluate(condition).is_ok() { Err(SimError::UnexpectedlyMet) } else { Ok(()) }
+        match self.evaluate(condition) {
+            Ok(()) => Err(SimError::UnexpectedlyMet),
+            Err(unknown @ Mismatch::NoFiles) => Err(unknown.into()),
+            Err(_) => Ok(()),
+        }
     }
 
     fn write(&mut self, node: &str, text: &str) -> Result<(), SimError> {

@@ -108,6 +108,7 @@ impl ScenarioCluster {
                 ensure(actual == *state, format!("it is {actual}"))
             }
             Condition::Broken { .. } => bail!(super::unsupported_steps::NO_OWN_WITNESS),
+            Condition::File { .. } => bail!(super::unsupported_steps::NO_LIBRARIES),
             Condition::Outage { .. } => bail!(NO_OUTAGES),
             Condition::SplitBrain { group, length } => {
                 let now = self.clock.now();

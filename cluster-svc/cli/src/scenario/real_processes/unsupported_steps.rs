@@ -42,6 +42,8 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         | StepKind::Advance(Moment::Clock(_))
         | StepKind::Action(Action::Fault(Fault::TimeZone { .. })) => Some(NO_CLOCK.into()),
         StepKind::Setup(Setup::Resource { type_name: Some(_), .. })
+        | StepKind::Expect(Condition::File { .. })
+        | StepKind::ExpectNot(Condition::File { .. })
         | StepKind::Action(Action::Fault(Fault::EntryPoint { .. })) => Some(NO_LIBRARIES.into()),
         StepKind::Expect(Condition::Outage { .. }) | StepKind::ExpectNot(Condition::Outage { .. }) => {
             Some(NO_OUTAGES.into())

@@ -58,9 +58,7 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
     if tokens.accept("refused") {
         return parse_refused(tokens, symbols);
     }
-    if tokens.peek_name().is_some_and(|word| symbols.groups.find(word).or(symbols.resources.find(word)).is_none())
-        && tokens.accept("broken")
-    {
+    if accept_unless_name(tokens, symbols, "broken") {
         return super::arbitration::parse_broken(tokens).map(StepKind::Expect);
     }
     if tokens.accept("acknowledged") {
@@ -73,15 +71,17 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
         if sites::accept_split(tokens) {
             return sites::parse_split_brain(tokens, symbols).map(StepKind::ExpectNot);
         }
-        let condition = match tokens.accept("step") {
-            true => parse_arbitration_step(tokens, symbols)?,
-            false => tokens.expect_keyword("event").and_then(|()| parse_event(tokens, symbols, false))?,
+        let condition = match () {
+            () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
+            () if tokens.accept("file") => parse_file(tokens)?,
+            () => tokens.expect_keyword("event").and_then(|()| parse_event(tokens, symbols, false))?,
         };
         return Ok(StepKind::ExpectNot(condition));
     }
     let is_negated = tokens.accept("not");
     let condition = match () {
         () if tokens.accept("event") => parse_event(tokens, symbols, true)?,
+        () if accept_unless_name(tokens, symbols, "file") => parse_file(tokens)?,
         () if tokens.accept("outage") => parse_outage(tokens, symbols)?,
         () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
         () => match parse_cluster_condition(tokens, symbols)? {
@@ -90,6 +90,16 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
         },
     };
     Ok(if is_negated { StepKind::ExpectNot(condition) } else { StepKind::Expect(condition) })
+}
+
+/// Accepts a keyword, unless a group or a resource is called so.
+fn accept_unless_name(tokens: &mut Tokens, symbols: &SymbolTable, keyword: &'static str) -> bool {
+    tokens.peek_name().is_some_and(|word| symbols.groups.find(word).or(symbols.resources.find(word)).is_none())
+        && tokens.accept(keyword)
+}
+
+fn parse_file(tokens: &mut Tokens) -> Result<Condition, SyntaxError> {
+    Ok(Condition::File { path: tokens.expect_next("a path")? })
 }
 
 /// Parses `expect refused`, which applies to the last write or to the operation that follows the code.

@@ -15,6 +15,7 @@ impl SimRunner {
         let world = self.world.as_ref().ok_or(Mismatch::NotFormed)?;
         match condition {
             Condition::Broken { invariant } => self.check_broken(invariant),
+            Condition::File { .. } => Err(Mismatch::NoFiles),
             Condition::Settled => self.check_settled(world),
             Condition::Event { id, at, times } => {
                 let count = self.transcript.count_events(*id, at.as_deref());

@@ -102,6 +102,8 @@ pub enum Mismatch {
     Outage { total_ms: u64 },
     #[error("outages are measured from 'begin' on, for your own groups that have resources")]
     OutageNotMeasured,
+    #[error("simulated resources have no files; run this scenario with wolfden-test")]
+    NoFiles,
     #[error(transparent)]
     SplitBrain(#[from] crate::scenario::split_brain::SplitBrainMismatch),
     #[error("broken so far: {}", join_or(.invariants, "none"))]
