@@ -118,3 +118,14 @@ fn disk_put_into_maintenance_while_online_outlasts_its_folder() {
     lab.wait_until("/resources/Disk", |disk| disk["State"] != "Online");
     lab.shutdown();
 }
+
+#[test]
+fn parameter_that_did_not_exist_is_named_when_it_is_set() {
+    let test_dir = TestDir::new();
+    let lab = lab_with_group(&test_dir);
+    let (is_set, text) = cluster(&test_dir, &["group", "params", "G", "Laese=3"]);
+    assert!(is_set && text.contains("\"Laese\" did not exist, and was created as REG_SZ"), "{text}");
+    let (is_set, text) = cluster(&test_dir, &["group", "params", "G", "laese=4"]);
+    assert!(is_set && !text.contains("created"), "{text}");
+    lab.shutdown();
+}

@@ -189,7 +189,7 @@ pub(crate) async fn properties(session: &Session, kind: Kind, name: &str, values
 /// Shows private properties with the columns of Get-ClusterParameter and their defaults, or sets those that are given.
 pub(crate) async fn parameters(session: &Session, kind: Kind, name: &str, values: &[String]) -> Result<()> {
     if !is_query(values) {
-        return session.change(session.client.set_parameters(kind, name, &property_args::parse_private(values)?)).await;
+        return set_parameters(session, kind, name, values).await;
     }
     let results = fetch_properties(session, kind, name, PropertyScope::Private, values).await?;
     session.print(&values_as_json(name, &results), || {
@@ -202,6 +202,20 @@ pub(crate) async fn parameters(session: &Session, kind: Kind, name: &str, values
         });
         output::table(&["Object", "Name", "Value", "Type", "Default", ""], rows)
     })
+}
+
+/// Sets private properties, and names those that this has created: a type that declares none also accepts a misspelt one.
+async fn set_parameters(session: &Session, kind: Kind, name: &str, assignments: &[String]) -> Result<()> {
+    let values = property_args::parse_private(assignments)?;
+    // The note is optional, so a library that cannot list its properties does not hinder the change.
+    let before = session.client.parameters(kind, name).await;
+    session.change(session.client.set_parameters(kind, name, &values)).await?;
+    let Ok(before) = before else { return Ok(()) };
+    let after = session.client.parameters(kind, name).await.unwrap_or_default();
+    for (created, view) in after.iter().filter(|(property, _)| !before.contains_key(*property)) {
+        eprintln!("cluster: the parameter {created:?} did not exist, and was created as {}", view.kind);
+    }
+    Ok(())
 }
 
 pub(crate) async fn control(session: &Session, kind: Kind, name: &str, code: &str, input: Option<&str>) -> Result<()> {

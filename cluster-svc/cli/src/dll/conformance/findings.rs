@@ -54,8 +54,12 @@ impl LocatedFinding {
 
     /// Whether both say the same of the same place.
     pub(super) fn is_same(&self, other: &LocatedFinding) -> bool {
-        let place =
-            |finding: &LocatedFinding| finding.stack.first().map_or_else(|| finding.text.clone(), ToString::to_string);
+        let place = |finding: &LocatedFinding| match finding.stack.first() {
+            Some(place) => place.to_string(),
+            // One mistake draws the same warning in every case, with the number of another resource and another count.
+            None if finding.rule == Rule::MonitorWarning => finding.text.replace(|ch: char| ch.is_ascii_digit(), ""),
+            None => finding.text.clone(),
+        };
         // Failures without a place of their own are put down to an entry point, which many may share.
         let is_specific =
             !matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup) || self.text == other.text;
@@ -112,5 +116,27 @@ impl LocatedFinding {
             "About": description.rule, "Source": description.source, "Consequence": description.consequence, "Case": self.case,
             "Repeat": self.repeat,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn monitor_warnings_that_differ_only_in_numbers_are_one_finding() {
+        let warning = |text: &str| LocatedFinding {
+            rule: Rule::MonitorWarning,
+            severity: Severity::Error,
+            text: text.to_owned(),
+            stack: Vec::new(),
+            entry_point: String::new(),
+            related: Vec::new(),
+            case: String::new(),
+            repeat: String::new(),
+        };
+        let first = warning("test 1: left 3 registry keys open at Close");
+        assert!(first.is_same(&warning("test 2: left 111 registry keys open at Close")));
+        assert!(!first.is_same(&warning("test 1: closed the key that Open was given")));
     }
 }
