@@ -107,8 +107,11 @@ fn demo(arguments: &[OsString]) -> Result<()> {
 }
 
 fn bench(arguments: &[OsString]) -> Result<()> {
-    web::build()?;
-    let packages = "-p cluster-svc --bin cluster -p wolfden-tests --bin bench -p cluster-sim --example large_cluster";
-    run(&mut cargo(&format!("build --release --locked {packages}")))?;
+    // Apart from the example, which would give the programs under test the features of dev-dependencies.
+    install::build()?;
+    let packages = install::PACKAGES.join(" -p ");
+    for target in ["wolfden-tests --bin bench", "cluster-sim --example large_cluster"] {
+        run(&mut cargo(&format!("build --release --locked -p {packages} -p {target}")))?;
+    }
     run(std::process::Command::new(workspace::target_dir().join("release/bench")).args(arguments))
 }
