@@ -168,7 +168,7 @@ async fn kill_leader_and_restore_follower(mode: BackupMode) {
     wait_for_groups(&cut_off, &names).await;
     // Let every node report its log position, which it does periodically even when idle.
     tokio::time::sleep(DETECTION_TIME).await;
-    assert_eq!(leader.get("/cluster").await["Leader"], leader_before, "the leader has not changed");
+    // A stall may have caused an election meanwhile. After the cut one of these two leads in any case, and both are killed.
     let others = [leader.ready.id, follower.ready.id];
     for other in others {
         cut_off.cut_link(other, true).await;
