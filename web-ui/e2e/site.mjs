@@ -130,6 +130,24 @@ await steps.step('the search of the front page finds a word of the glossary in t
   await heading('Glossary').waitFor();
 });
 
+await steps.step('the search puts the guide among the first three results', async () => {
+  for (const [words, guide] of [
+    ['add a node', 'A lab of your own'],
+    ['node names', 'A lab of your own'],
+    ['DWORD property', 'In C or C++'],
+    ['http server', 'Built-in resource types'],
+  ]) {
+    await page.goto(url);
+    await page.keyboard.press('/');
+    await page.keyboard.type(words);
+    await page.keyboard.press('Enter');
+    const results = page.locator('#mdbook-searchresults').getByRole('link');
+    await results.first().waitFor();
+    const first = (await results.allTextContents()).slice(0, 3).join('; ');
+    check(first.includes(guide), `"${words}" finds ${first}`);
+  }
+});
+
 await steps.step('each of the three uses is one click from the front page', async () => {
   for (const [name, shown] of [
     ['Start from an empty folder', heading('A resource type in Rust')],
