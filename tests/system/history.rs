@@ -99,7 +99,7 @@ fn imported_history(test_dir: &TestDir) -> History {
 }
 
 #[test]
-fn partition_is_not_told_as_a_death() {
+fn partition_is_not_reported_as_a_death() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Moving", "n1"), ("Staying", "n2")]);
     // Nodes tell each other where their API is once a second, over the links that are about to be cut.
@@ -137,7 +137,7 @@ fn partition_is_not_told_as_a_death() {
 }
 
 #[test]
-fn repair_does_not_change_what_was_told_of_a_node_that_nobody_heard() {
+fn repair_does_not_change_what_was_reported_of_a_node_that_nobody_heard() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Web", "n1")]);
     lab.request_ok("PUT", "/lab/partition", json!({ "Sides": [["n1", "n2"], ["n3"]] }));
@@ -196,7 +196,7 @@ fn outage_lasts_through_a_loss_of_quorum() {
 }
 
 #[test]
-fn killed_node_is_told_alike_by_the_lab_the_command_line_and_the_logs() {
+fn killed_node_is_reported_alike_by_the_lab_the_command_line_and_the_logs() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Jobs", "n1")]);
     // A further resource that is offline does not change the role's past.
@@ -252,7 +252,7 @@ fn killed_node_is_told_alike_by_the_lab_the_command_line_and_the_logs() {
 }
 
 #[test]
-fn forced_quorum_is_told_and_is_no_death() {
+fn forced_quorum_is_reported_and_is_no_death() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Jobs", "n1")]);
     cli_text(&test_dir, &["lab", "kill", "n1", "n2"]);
@@ -296,7 +296,7 @@ fn forced_quorum_is_told_and_is_no_death() {
 }
 
 #[test]
-fn roles_that_change_places_are_each_told_with_their_own_node() {
+fn roles_that_change_places_are_each_reported_with_their_own_node() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Archive", "n1"), ("Billing", "n2")]);
     // In the order of their names, the roles go to nodes in the opposite order.
@@ -320,7 +320,7 @@ fn roles_that_change_places_are_each_told_with_their_own_node() {
 }
 
 #[test]
-fn degraded_cluster_is_not_well() {
+fn degraded_cluster_is_not_reported_healthy() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[("Jobs", "n1")]);
     let check = |degrade: &[&str], sentence: &str, repair: &[&str]| {

@@ -16,7 +16,7 @@
   import IncidentSteps from '../src/timeline/IncidentSteps.svelte';
   import NodeLaneRow from '../src/timeline/NodeLaneRow.svelte';
   import RoleLaneRow from '../src/timeline/RoleLaneRow.svelte';
-  import { href } from '../src/ui/addresses';
+  import { href } from '../src/ui/routes';
   import Icon from '../src/ui/Icon.svelte';
   import script from './playground.scenario?raw';
 

@@ -1,7 +1,7 @@
 import { mount } from 'svelte';
 import App from './App.svelte';
 import './app.css';
-import './workbench.css';
+import './components.css';
 import { setCsrfToken } from './api/client';
 import { takeCsrfToken } from './api/csrf-token';
 import { appearance } from './stores/appearance.svelte';

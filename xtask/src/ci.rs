@@ -1,4 +1,4 @@
-//! `cargo xtask ci`: everything that a change must pass. Every step runs even if an earlier one has failed, and the last
+//! `cargo xtask ci`: the lints and tests, in three suites. Every step runs even if an earlier one has failed, and the last
 //! line counts the tests of all of them.
 
 use std::process::Command;
@@ -18,7 +18,7 @@ mod test_counts;
 pub(crate) struct Options {
     /// The steps to run [default: all, but those marked "full" or "long" only with that option]
     steps: Vec<Step>,
-    /// Also the slowest system tests (.config/nextest.toml), six times the storms, and the steps that compile all code once more
+    /// Also the slowest system tests (.config/nextest.toml), more storms, and the steps that compile all code once more
     #[arg(long)]
     full: bool,
     /// --full, with twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing, the benchmark and the packages. Takes hours
@@ -50,7 +50,7 @@ enum Step {
     Web,
     /// Lints; a warning is an error
     Clippy,
-    /// All Rust tests: units, scenarios, storms, real processes, Wine, a browser
+    /// The Rust tests: units, scenarios, storms, real processes, Wine, a browser; the slowest only with --full
     Test,
     /// The site: it builds, its links hold, and it works in a browser
     Book,
@@ -93,10 +93,10 @@ const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux
 
 /// Exits with 0 if nothing has failed.
 pub(crate) fn run_steps(options: &Options) -> ! {
-    let suite = match (options.long, options.full) {
-        (true, _) => Suite::Long,
-        (false, true) => Suite::Full,
-        (false, false) => Suite::Default,
+    let (suite, flag) = match (options.long, options.full) {
+        (true, _) => (Suite::Long, " --long"),
+        (false, true) => (Suite::Full, " --full"),
+        (false, false) => (Suite::Default, ""),
     };
     let is_selected = |step: &&Step| match options.steps.as_slice() {
         [] => step.smallest_suite() <= suite,
@@ -111,8 +111,11 @@ pub(crate) fn run_steps(options: &Options) -> ! {
             eprintln!("error: {error:#}");
             Tally::FAILED
         });
-        let hint =
-            if tally.failed > 0 { format!("; FAILED, repeat with: cargo xtask ci {name}") } else { String::new() };
+        let hint = if tally.failed > 0 {
+            format!("; FAILED, repeat with: cargo xtask ci {name}{flag}")
+        } else {
+            String::new()
+        };
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }

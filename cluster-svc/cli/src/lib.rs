@@ -236,7 +236,7 @@ fn run(cluster: Cluster) -> ExitCode {
 /// Runs a command that talks to a cluster. On a machine of one, starting its services needs no REST API.
 async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     if let Command::Down { .. } = &command {
-        lab_lifecycle::check_one_is_meant(common)?;
+        lab_lifecycle::ensure_unambiguous_lab(common)?;
     }
     if let Command::Start(folder) = &command
         && let Some(node) = LocalNode::find(common, folder)?

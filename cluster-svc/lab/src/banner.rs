@@ -6,7 +6,7 @@ use std::path::Path;
 pub(super) const REDIRECT_PAGE: &str = "open-dashboard.html";
 
 /// The lines with the link, and with the first thing to try.
-pub(super) fn invitation(link: &str, has_samples: bool) -> Vec<String> {
+pub(super) fn usage_hints(link: &str, has_samples: bool) -> Vec<String> {
     let cluster = program_name();
     let mut lines = vec![String::new(), format!("dashboard: {link}"), String::new()];
     if has_samples {

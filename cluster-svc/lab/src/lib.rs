@@ -216,7 +216,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     }
     remarks
         .iter()
-        .chain(&banner::invitation(&lab.dashboard_url(), *has_samples))
+        .chain(&banner::usage_hints(&lab.dashboard_url(), *has_samples))
         .for_each(|line| print_line!("{line}"));
     if !is_detached {
         print_line!("Ctrl-C ends the cluster.");

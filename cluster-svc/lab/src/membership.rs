@@ -170,7 +170,7 @@ impl LabState {
     async fn end_processes(&self, name: &str) {
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
-            if !member.is_applicant() {
+            if !member.has_never_joined() {
                 self.record_process(name, Process::Stopped);
             }
         }

@@ -112,7 +112,7 @@ impl LabNode {
     }
 
     /// Whether it has never been a member. The history leaves it out, since it may be refused and forgotten.
-    pub(super) fn is_applicant(&self) -> bool {
+    pub(super) fn has_never_joined(&self) -> bool {
         self.is_evicted && !has_node(&self.dir)
     }
 
@@ -340,7 +340,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     member.process = ServiceProcess::Starting(child.id().unwrap_or(0));
     member.is_down_on_purpose = false;
     member.is_killed = false;
-    if !member.is_applicant() {
+    if !member.has_never_joined() {
         lab.record_process(name, Process::Running);
     }
     // Its options name only the links that are cut on all networks.
@@ -436,7 +436,7 @@ async fn supervise(
             member.health = Health::default();
         }
         let is_on_purpose = member.is_down_on_purpose || member.is_evicted || is_ending;
-        if !member.is_killed && !member.is_applicant() {
+        if !member.is_killed && !member.has_never_joined() {
             lab.record_process(&name, if is_on_purpose || is_clean_exit { Process::Stopped } else { Process::Crashed });
         }
         member.is_down_on_purpose |= is_clean_exit || is_data_error;

@@ -122,7 +122,7 @@ fn verdict_counts_the_rest_of_an_outage_that_had_begun() {
 }
 
 #[test]
-fn role_that_has_failed_in_part_or_cannot_start_is_said_to() {
+fn partly_failed_or_unstartable_role_is_reported() {
     let failure = "set RestartAction 0 of Disk\nfail Disk";
     let answer = Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), failure).ask("kill n2");
     assert!(
@@ -278,7 +278,7 @@ fn failed_witness_is_out_of_order_only_while_the_nodes_do_not_reach_it() {
 }
 
 #[test]
-fn earlier_failure_is_not_put_down_to_the_question() {
+fn earlier_failure_is_not_attributed_to_the_forecast_fault() {
     let cluster =
         Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), "set RestartAction 0 of Disk\nfail Disk");
     assert_eq!(cluster.ask("kill n1 n3").groups[0].text, "Web has failed already, and what still runs of it stops.");
@@ -459,4 +459,10 @@ fn draft_that_the_copy_refuses_is_an_error_with_its_line() {
     let setup = ["cluster group create Web".to_owned()];
     let error = forecast::try_role(&copy, &setup, "Web", &BTreeMap::new()).expect_err("the name is taken");
     assert!(matches!(error, ForecastError::Line { line, .. } if line == setup[0]));
+}
+
+#[test]
+fn quotation_marks_within_a_name_are_doubled() {
+    let quoted = ["Web", "", r#"The "Web""#].map(cluster_sim::forecast::quote_name);
+    assert_eq!(quoted, ["Web", r#""""#, r#""The ""Web""""#]);
 }

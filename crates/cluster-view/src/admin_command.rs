@@ -40,6 +40,12 @@ pub enum AdminCommand {
 /// The options that have no value.
 const SWITCHES: [&str; 2] = ["--wait", "--clear"];
 
+/// Puts a word of a scenario in quotation marks, and doubles those within it.
+#[must_use]
+pub fn quote_scenario_word(word: &str) -> String {
+    format!("\"{}\"", word.replace('"', "\"\""))
+}
+
 impl AdminCommand {
     /// The operations that carry it out, to be committed together. `new_id` is for the object that it creates.
     /// `table` gives the types of private properties; one that it lacks keeps its stored type, or is text.
@@ -139,10 +145,10 @@ impl AdminCommand {
         })
     }
 
-    /// The command as a line of a scenario, where a quotation mark within a word is doubled.
+    /// The command as a line of a scenario.
     #[must_use]
     pub fn scenario_line(&self) -> String {
-        self.line(|word| format!("\"{}\"", word.replace('"', "\"\"")))
+        self.line(quote_scenario_word)
     }
 
     fn line(&self, quote: impl Fn(&str) -> String) -> String {

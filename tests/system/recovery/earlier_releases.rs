@@ -12,7 +12,7 @@ use wolfden_tests::test_dir::TestDir;
 const RELEASES: [&str; 1] = ["0.1.0"];
 
 #[test]
-fn lab_of_every_release_goes_on() {
+fn lab_of_every_release_resumes() {
     for release in RELEASES {
         let test_dir = TestDir::new();
         let archive = artifacts::root().join(format!("tests/fixtures/releases/lab-{release}.tar.gz"));

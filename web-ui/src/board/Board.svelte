@@ -8,7 +8,7 @@
   import HistoryBoard from '../timeline/HistoryBoard.svelte';
   import NodeLaneRow from '../timeline/NodeLaneRow.svelte';
   import RoleLaneRow from '../timeline/RoleLaneRow.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { compareNames } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import ClientRows from './ClientRows.svelte';

@@ -10,7 +10,7 @@
   import { timeline } from '../stores/timeline.svelte';
   import IncidentList from '../timeline/IncidentList.svelte';
   import IncidentSteps from '../timeline/IncidentSteps.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import Board from './Board.svelte';
   import ClientPage from './ClientPage.svelte';
   import { keepFocus } from './keep-focus';

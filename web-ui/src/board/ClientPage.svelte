@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import { sim } from '../sim/sim.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { formatCount, formatDuration, formatTime } from '../ui/format';
   import NameLink from '../ui/NameLink.svelte';
   import PageHeader from '../ui/PageHeader.svelte';

@@ -1,7 +1,7 @@
 <!-- The demo's client: its counts, and its requests on the board's axis. Acknowledged above the line, failed below. -->
 <script lang="ts">
   import { timeline } from '../stores/timeline.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { formatCount } from '../ui/format';
   import { describeReadBack, placeRequests, type LabClient } from './client-results';
   import { labClient } from './lab-client.svelte';

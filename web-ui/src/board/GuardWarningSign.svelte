@@ -2,7 +2,7 @@
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { libraryFindings } from '../stores/library-findings.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { formatCount } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
 

@@ -3,7 +3,7 @@
   import ClusterFilePicker from '../sim/components/ClusterFilePicker.svelte';
   import { playground } from '../sim/playground.svelte';
   import { router } from '../stores/router.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import Icon from '../ui/Icon.svelte';
   import { SUBJECTS } from './bundled-scenarios';
   import { LESSONS } from './lessons';

@@ -7,7 +7,7 @@
   import { playground } from '../sim/playground.svelte';
   import { sim } from '../sim/sim.svelte';
   import { router } from '../stores/router.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import Icon from '../ui/Icon.svelte';
   import { scenarioText } from './bundled-scenarios';
   import ClusterPicture from './ClusterPicture.svelte';

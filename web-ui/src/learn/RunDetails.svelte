@@ -6,7 +6,7 @@
   import { timeline } from '../stores/timeline.svelte';
   import IncidentList from '../timeline/IncidentList.svelte';
   import IncidentSteps from '../timeline/IncidentSteps.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
 
   let { hasScript = false }: { hasScript?: boolean } = $props();
 

@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { Quorum } from '../api/types';
   import { cluster } from '../stores/cluster.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { voteTokens, type VoteToken } from './votes';
 
   let { quorum }: { quorum: Quorum } = $props();

@@ -4,7 +4,7 @@
  */
 import { mount } from 'svelte';
 import '../app.css';
-import '../workbench.css';
+import '../components.css';
 import HistoryReport from './HistoryReport.svelte';
 import type { ReportData } from './report-source.svelte';
 

@@ -1,7 +1,7 @@
 <!-- The side pane of the role editor: the name, the properties and the possible owners of one resource. -->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
-  import { objectHref } from '../ui/addresses';
+  import { objectHref } from '../ui/routes';
   import { setPossibleOwner } from './draft';
   import FieldList from './FieldList.svelte';
   import Problems from './Problems.svelte';

@@ -4,7 +4,7 @@
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
-  import { href, objectHref } from '../ui/addresses';
+  import { href, objectHref } from '../ui/routes';
   import ActionMenu from '../ui/ActionMenu.svelte';
   import Icon from '../ui/Icon.svelte';
   import NodeName from '../ui/NodeName.svelte';

@@ -2,7 +2,7 @@
 import { untrack } from 'svelte';
 import { API } from '../api/client';
 import { router } from '../stores/router.svelte';
-import { href } from '../ui/addresses';
+import { href } from '../ui/routes';
 import { decodeCopyLink, encodeCopyLink, encodeLink } from './share-link';
 import { sim } from './sim.svelte';
 

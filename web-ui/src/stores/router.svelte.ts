@@ -1,5 +1,5 @@
 /** The current address. The URL fragment is its only copy, so Back, reload and bookmarks need no code of their own. */
-import { href, parseAddress, type Query } from '../ui/addresses';
+import { href, parseAddress, type Query } from '../ui/routes';
 
 class Router {
   /** With its `#`; empty if there is none. */

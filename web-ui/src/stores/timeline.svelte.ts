@@ -1,7 +1,7 @@
 /** The view of the history that the board draws: the live cluster's or a simulation's. Its choices are in the address. */
 import { sim } from '../sim/sim.svelte';
 import { HistoryView, RANGES, type HistorySource, type Range } from '../timeline/history-view.svelte';
-import { href, objectHref } from '../ui/addresses';
+import { href, objectHref } from '../ui/routes';
 import { formatOffset, formatTime } from '../ui/format';
 import { cluster } from './cluster.svelte';
 import { router } from './router.svelte';

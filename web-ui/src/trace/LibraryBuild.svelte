@@ -5,7 +5,7 @@
   import { cluster } from '../stores/cluster.svelte';
   import { Refreshed } from '../stores/refreshed.svelte';
   import { ui } from '../stores/ui.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { formatList, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NameLink from '../ui/NameLink.svelte';

@@ -11,7 +11,7 @@
   import { router } from '../stores/router.svelte';
   import ActionButton from '../ui/ActionButton.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
-  import { findNamed, href, objectHref } from '../ui/addresses';
+  import { findNamed, href, objectHref } from '../ui/routes';
   import { formatCount, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NameLink from '../ui/NameLink.svelte';

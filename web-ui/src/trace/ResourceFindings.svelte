@@ -1,7 +1,7 @@
 <!-- What the guard, the verifier and the monitor have to say about a resource's code. -->
 <script lang="ts">
   import type { Resource } from '../api/types';
-  import { href, objectHref } from '../ui/addresses';
+  import { href, objectHref } from '../ui/routes';
   import { formatCount, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import type { FollowedTrace } from './followed-trace.svelte';

@@ -5,7 +5,7 @@
   import type { Properties, Resource } from '../api/types';
   import ObjectEvents from '../board/panels/ObjectEvents.svelte';
   import { Refreshed } from '../stores/refreshed.svelte';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { formatDependencies } from '../ui/format';
   import NameLink from '../ui/NameLink.svelte';
   import ObjectProperties from '../ui/ObjectProperties.svelte';

@@ -5,7 +5,7 @@
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
   import { buildAxis } from '../timeline/time-axis';
-  import { href } from '../ui/addresses';
+  import { href } from '../ui/routes';
   import { compareNames, formatDuration, formatList, formatTime } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import NodeName from '../ui/NodeName.svelte';

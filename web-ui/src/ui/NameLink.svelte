@@ -1,6 +1,6 @@
 <!-- An object's name, as a link to its page. -->
 <script lang="ts">
-  import { objectHref, type LinkedKind } from './addresses';
+  import { objectHref, type LinkedKind } from './routes';
 
   let { kind, name }: { kind: LinkedKind; name: string } = $props();
 </script>

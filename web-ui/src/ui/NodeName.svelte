@@ -2,7 +2,7 @@
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { nodeColour } from '../timeline/lane-layout';
-  import { objectHref } from './addresses';
+  import { objectHref } from './routes';
 
   let { name }: { name: string } = $props();
   const names = $derived(cluster.nodes.map((node) => node.Name));

@@ -1,7 +1,7 @@
 <!-- The page for a name that the cluster does not have: the names that it does have, the most similar first. -->
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
-  import { href, type LinkedKind } from './addresses';
+  import { href, type LinkedKind } from './routes';
   import NameLink from './NameLink.svelte';
   import PageHeader from './PageHeader.svelte';
   import { bySimilarity } from './similar-names';

@@ -10,7 +10,7 @@ import { moveTargets } from '../board/move-targets';
 import { linkPairs, type Link } from '../quorum/ring-layout';
 import { sim } from '../sim/sim.svelte';
 import { cluster } from '../stores/cluster.svelte';
-import { href } from './addresses';
+import { href } from './routes';
 import { nodeStatus, resourceStatus, roleStatus } from './pages/status';
 
 /** An action or a link. */

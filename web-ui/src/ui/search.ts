@@ -2,7 +2,7 @@
 import { killNodes, type Action } from '../api/actions';
 import { completeCommand, createdObject, parseCommand } from '../api/command-parser';
 import { cluster } from '../stores/cluster.svelte';
-import { href, KINDS, objectHref, parseAddress, type LinkedKind } from './addresses';
+import { href, KINDS, objectHref, parseAddress, type LinkedKind } from './routes';
 import { itemLabel, linkMenu, nodeMenu, resourceMenu, roleMenu, whyDisabled, type MenuItem } from './object-menus';
 import { unhealthyNodes, unhealthyRoles } from './pages/status';
 

@@ -102,7 +102,7 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
 }
 
 /// Refuses `cluster down` unless it is certain which lab is meant.
-pub(crate) fn check_one_is_meant(common: &Common) -> Result<()> {
+pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
     let mut labs = cluster_lab::running_labs();
     let name = match common.endpoint.as_deref() {
         Some(endpoint) if !crate::session::is_cluster_name(endpoint) => return Ok(()),

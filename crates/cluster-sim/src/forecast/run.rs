@@ -64,7 +64,7 @@ pub(super) struct GroupResult {
     pub(super) resources: Vec<String>,
 }
 
-struct Player<'a> {
+struct ForecastRunner<'a> {
     runner: SimRunner,
     copy: &'a ClusterCopy,
     was_interrupted: bool,
@@ -81,7 +81,8 @@ pub(super) fn play(
     finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
     let runner = SimRunner::from_copy(world);
-    let mut player = Player { runner, copy, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
+    let mut player =
+        ForecastRunner { runner, copy, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
     for line in &question.setup {
         if let Some(problem) = player.play_line(line)? {
             return Err(ForecastError::Line { line: line.clone(), problem });
@@ -159,7 +160,7 @@ pub(super) fn play(
     })
 }
 
-impl Player<'_> {
+impl ForecastRunner<'_> {
     fn world(&mut self) -> &mut World {
         self.runner.world_mut().expect("the runner was made from a world")
     }

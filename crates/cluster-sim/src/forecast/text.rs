@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cluster_engine::state::GroupState;
 use cluster_engine::wording::join_list;
+use cluster_view::admin_command::quote_scenario_word;
 
 use super::run::{GroupResult, RunResult};
 use super::{GroupForecast, QuorumForecast};
@@ -17,7 +18,7 @@ const MAX_NAMED_GROUPS: usize = 2;
 #[must_use]
 pub fn quote_name(name: &str) -> String {
     let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter));
-    if is_plain { name.to_owned() } else { format!("\"{name}\"") }
+    if is_plain && !name.is_empty() { name.to_owned() } else { quote_scenario_word(name) }
 }
 
 /// What becomes of the groups and of quorum, as one clause.

@@ -81,7 +81,7 @@ fn outage_begins_with_the_death_and_not_with_its_detection() {
 }
 
 #[test]
-fn failover_is_told_in_four_steps() {
+fn failover_is_reported_in_four_steps() {
     let Run { history, .. } =
         play("cluster group owners Web n1 n3\nafter 1s\nkill n1\nuntil Web is Online on n3\nafter 5s");
     let [incident] = &history.incidents[..] else { panic!("{}", describe(&history)) };
@@ -107,7 +107,7 @@ fn new_offline_resource_changes_neither_the_past_nor_the_service() {
 }
 
 #[test]
-fn forced_quorum_is_told_and_the_forced_node_did_not_die_with_the_others() {
+fn forced_quorum_is_reported_and_the_forced_node_did_not_die_with_the_others() {
     let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 30s\nstop n3\nafter 5s\nforce n3\nafter 20s");
     let incident = &history.incidents[0];
     assert_eq!(incident.title, "n1 and n2 were killed");
@@ -117,7 +117,7 @@ fn forced_quorum_is_told_and_the_forced_node_did_not_die_with_the_others() {
 }
 
 #[test]
-fn role_that_runs_on_both_sides_of_a_forced_quorum_is_told() {
+fn role_that_runs_on_both_sides_of_a_forced_quorum_is_reported() {
     let Run { history, .. } = play("partition n1 | n2 n3\nafter 2500ms\nstop n1\nafter 1s\nforce n1\nafter 5s");
     let steps = steps(&history);
     assert!(steps.iter().any(|step| step.contains("now ran twice, on n1 and n")), "{steps:#?}");
@@ -172,7 +172,7 @@ fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
 }
 
 #[test]
-fn role_that_was_away_already_is_told_with_the_fault_that_moves_it() {
+fn role_that_was_away_already_is_reported_with_the_fault_that_moves_it() {
     let Run { history, .. } = play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
     let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
     assert_eq!((failure.title.as_str(), failure.summary.as_str()), ("App failed", "Web was left failed"));
@@ -203,7 +203,7 @@ fn role_that_no_node_can_host_is_not_said_to_have_moved() {
 }
 
 #[test]
-fn repairs_that_come_together_are_told_together() {
+fn repairs_that_come_together_are_reported_together() {
     // Web can run only on n1, so its outage lasts. The cut comes before the death, or after it.
     let setup = "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
     for faults in ["cut storage of n2\nafter 5s\nkill n1", "kill n1\nafter 5s\ncut storage of n2"] {
@@ -217,7 +217,7 @@ fn repairs_that_come_together_are_told_together() {
 }
 
 #[test]
-fn role_that_is_taken_offline_is_told_and_has_no_outage() {
+fn role_that_is_taken_offline_is_reported_and_has_no_outage() {
     let Run { history, .. } = play("move Web to n3\nafter 5s\noffline Web\nafter 18s\nonline Web\nafter 5s");
     assert_eq!(titles(&history), ["Web moved to n3", "Web was taken offline"]);
     assert_eq!((history.incidents[1].kind, history.incidents[1].longest_outage_ms), (IncidentKind::Offline, None));
@@ -227,7 +227,7 @@ fn role_that_is_taken_offline_is_told_and_has_no_outage() {
 }
 
 #[test]
-fn eviction_is_told_of_a_node_that_is_up_or_down() {
+fn eviction_is_reported_of_a_node_that_is_up_or_down() {
     for (before, expected) in
         [("", &["n3 was stopped"][..]), ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..])]
     {
@@ -238,7 +238,7 @@ fn eviction_is_told_of_a_node_that_is_up_or_down() {
 }
 
 #[test]
-fn renamed_role_is_told_by_its_new_name() {
+fn renamed_role_is_reported_by_its_new_name() {
     let Run { history, .. } = play("kill n1\nafter 10s\ncluster group rename Web Shop\nafter 1s");
     let now = &history.headlines.last().expect("there is one").title;
     assert!(now.starts_with("n1 is down. Shop is back"), "{now}");
@@ -281,7 +281,7 @@ fn cuts_that_lie_apart_are_steps_of_their_own() {
 }
 
 #[test]
-fn frozen_service_is_told_apart_from_a_frozen_machine() {
+fn frozen_service_is_distinguished_from_a_frozen_machine() {
     let Run { history, .. } = play("after 1s\nfreeze n1\nafter 10s");
     let extent = "Only the Cluster service was suspended, so resources may run until its lease ends.";
     assert_has_step(&history, &format!("n1 was frozen. It ran Web. {extent}"));
@@ -328,7 +328,7 @@ fn service_that_ends_after_a_hang_says_why() {
 }
 
 #[test]
-fn role_that_loses_a_provider_is_told_with_it() {
+fn role_that_loses_a_provider_is_reported_with_it() {
     let setup = "nodes 2\ngroup Web on n1\nresource A in Web\nresource B in Web\nresource Disk in Web\n\
         resource App in Web depends ([A] or [B]) and [Disk]\nonline Web\nbegin\n";
     let Run { history, .. } = play_checked(&format!("{setup}offline Disk\nafter 5s\n"));
@@ -387,7 +387,7 @@ fn degraded_cluster_is_not_all_well() {
 }
 
 #[test]
-fn fault_at_the_very_beginning_is_told_like_any_other() {
+fn fault_at_the_very_beginning_is_reported_like_any_other() {
     let Run { history, .. } = play("kill n2\nafter 10s");
     assert_eq!(headline(&history, 0).title, "n2 is down. Hello is away.");
     assert_eq!(node_states(&history, "n2"), [NodeStatus::Up, NodeStatus::Down]);
@@ -397,7 +397,7 @@ fn fault_at_the_very_beginning_is_told_like_any_other() {
 }
 
 #[test]
-fn nodes_that_die_together_are_both_told() {
+fn nodes_that_die_together_are_both_reported() {
     let Run { history, .. } = play("after 1s\nkill n1 n2\nafter 10s");
     assert_eq!(history.incidents[0].steps[0].text.to_string(), "n1 and n2 were killed. They ran Hello and Web.");
     for node in ["n1", "n2"] {
@@ -421,7 +421,7 @@ fn without_lab(run: &Run, lost: &str, at: u64) -> History {
 }
 
 #[test]
-fn without_a_lab_a_death_and_a_partition_are_both_told_as_not_known() {
+fn without_a_lab_a_death_and_a_partition_are_both_reported_as_not_known() {
     for (fault, answered_ms) in [("kill n1", 500), ("kill n1", 999), ("partition n1 | n2 n3", 999)] {
         let run = play(&format!("after 1s\n{fault}\nafter 10s"));
         let history = without_lab(&run, "n1", run.history.from + answered_ms);

@@ -170,7 +170,9 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         .or_else(|| some(&["is waiting to start", "are waiting to start"], &|role| !role.serves() && role.is_wanted()))
         .or_else(|| some(&["are back", "are stopping"], &Role::serves))
         .or_else(|| {
-            some(&["is partly online", "are partly online"], &|r| r.serves_on.iter().any(|on| !r.is_whole_on(on)))
+            some(&["is partly online", "are partly online"], &|r| {
+                r.serves_on.iter().any(|on| !r.is_fully_online_on(on))
+            })
         })
         .or_else(|| some(&["run twice"], &|role| role.serves_on.len() > 1))
         .or_else(|| some(&["still run without a Cluster service"], &is_orphan))
@@ -182,7 +184,7 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
 fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let roles = || moment.roles.iter().filter(|role| !role.resources.is_empty());
     if let Some(rest) = sentence.strip_suffix(", at least in part") {
-        let is_any_partial = roles().any(|role| role.serves_on.iter().any(|on| !role.is_whole_on(on)));
+        let is_any_partial = roles().any(|role| role.serves_on.iter().any(|on| !role.is_fully_online_on(on)));
         return Some(about_counts(rest, moment)? && is_any_partial);
     }
     let (total, online) = (roles().count(), roles().filter(|role| role.serves()).count());

@@ -105,8 +105,8 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
     serves_on.sort();
     let is_idle = node == role.owner && !role.resources.is_empty();
     let is_state_true = match span.state {
-        RoleStatus::Online => role.is_whole_on(node),
-        RoleStatus::Partial => !role.is_whole_on(node),
+        RoleStatus::Online => role.is_fully_online_on(node),
+        RoleStatus::Partial => !role.is_fully_online_on(node),
         RoleStatus::Stopping => true,
         RoleStatus::Starting => moment.is_starting(role, node),
         RoleStatus::Away | RoleStatus::Failed => is_idle && role.is_wanted(),

@@ -218,7 +218,7 @@ impl Role {
         self.resources.iter().any(|resource| resource.is_wanted && (resource.is_top_level || resource.is_relied_on))
     }
 
-    pub(super) fn is_whole_on(&self, node: &str) -> bool {
+    pub(super) fn is_fully_online_on(&self, node: &str) -> bool {
         let mut top_level = self.resources.iter().filter(|resource| resource.is_top_level);
         top_level.all(|resource| resource.online_on.iter().any(|on| on == node))
     }

@@ -88,7 +88,7 @@ fn delay_can_be_varied_instead() {
 }
 
 #[test]
-fn none_seen_is_a_bound() {
+fn zero_observed_failovers_give_an_upper_bound() {
     // Drop-outs of a millisecond: even those that are drawn exceed the survived length by no more than that.
     let plan = Plan { from: Some(8), to: Some(8), mean_dropout_s: Some(0.001), runs: Some(2), ..Plan::default() };
     let (conclusion, plots) = conclude(THREE, &plan, &[Limits::default()]).remove(0);

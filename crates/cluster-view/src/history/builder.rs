@@ -5,7 +5,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use cluster_api::Guid;
 
-use super::fold::Fold;
+use super::fold::HistoryState;
 use super::output::{History, ResourceLane};
 use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Version};
 
@@ -42,7 +42,7 @@ pub struct HistoryBuilder {
 /// A fold, and the last record in it.
 #[derive(Clone, Debug, Default)]
 struct Progress {
-    fold: Fold,
+    fold: HistoryState,
     last: Position,
 }
 
@@ -206,7 +206,7 @@ impl HistoryBuilder {
     }
 
     /// The fold of all records.
-    fn fold(&mut self) -> &Fold {
+    fn fold(&mut self) -> &HistoryState {
         let settled = self.newest().saturating_sub(USUAL_DELAY_MS);
         let HistoryBuilder { records, base, checkpoint, current, .. } = self;
         let current = current.get_or_insert_with(|| {

@@ -14,7 +14,7 @@ use super::output::{
 use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
 use super::roles::{RoleCounts, RoleTrack};
 use super::spans::Spans;
-use super::text::{CutTense, sort_key};
+use super::text::{CutStatus, sort_key};
 
 /// How many lineages are remembered. There is more than one only after a forced quorum.
 const MAX_LINEAGES: usize = 8;
@@ -23,7 +23,7 @@ const MAX_DELETED_ROLES: usize = 200;
 
 /// All that is known at one time, and the lanes that have led there.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Fold {
+pub(super) struct HistoryState {
     /// When the lanes begin: as soon as the cluster's nodes are known.
     pub(super) from: Option<u64>,
     pub(super) now: u64,
@@ -91,7 +91,7 @@ impl AgreedState {
     }
 }
 
-impl Fold {
+impl HistoryState {
     /// Applies a record. One from the past counts as of now.
     pub(super) fn apply(&mut self, record: &Record) {
         // An injected fault hits the state that was there before it, even within one millisecond.
@@ -255,7 +255,7 @@ impl Fold {
         let has_witness = witness().any(|span| span.state != WitnessStatus::Absent);
         let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
         let cuts =
-            cuts.map(|(from, to, cuts)| CutSpan { from, to, text: cuts.describe(CutTense::InForce).to_string() });
+            cuts.map(|(from, to, cuts)| CutSpan { from, to, text: cuts.describe(CutStatus::InForce).to_string() });
         let mut headlines: Vec<Headline> = self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
         headlines.extend(self.headline_about_missing_answers().map(|content| content.at(to)));
         let not_answering =

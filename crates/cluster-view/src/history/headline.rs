@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use cluster_api::Guid;
 
-use super::fold::Fold;
+use super::fold::HistoryState;
 use super::nodes::{Evidence, NodeTrack, Votes};
 use super::output::{Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus};
 use super::record::Process;
 use super::roles::RoleTrack;
 use super::sentences::{describe_length, describe_missing_votes};
-use super::text::{CutTense, format_duration, list, node, nodes, plural, role, roles, text};
+use super::text::{CutStatus, format_duration, list, node, nodes, plural, role, roles, text};
 
 /// A headline without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ fn join(sentences: Vec<Text>) -> Text {
 /// Something that is not as it should be, as a sentence, and whether it is an alarm.
 type Problem = (Text, bool);
 
-impl Fold {
+impl HistoryState {
     pub(super) fn headline(&self) -> HeadlineContent {
         let (node_problems, role_problems) = (self.node_problems(), self.role_problems());
         match self.votes.last() {
@@ -232,7 +232,7 @@ impl Fold {
             up.filter_map(|(name, node)| Some((name, node.current_report()?.unheard.iter().find(is_up)?)));
         let networks = self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
         if let Some(cuts) = self.cuts.last().filter(|cuts| !cuts.is_empty()) {
-            sentences.push(text!("{}.", cuts.describe(CutTense::InForce)));
+            sentences.push(text!("{}.", cuts.describe(CutStatus::InForce)));
         } else if let Some((deaf, other)) = unheard.next() {
             sentences.push(text!("{} does not hear {}.", node(deaf), node(other)));
         } else if !networks.is_empty() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use cluster_engine::{Lineage, MembershipPhase};
 
 use super::WITNESS;
-use super::fold::Fold;
+use super::fold::HistoryState;
 use super::incidents::{Item, StepKind};
 use super::output::{NodeStatus, QuorumStatus, WitnessStatus};
 use super::record::{Member, MemberState, Membership, NodeReport, Process};
@@ -204,7 +204,7 @@ impl NodeChange {
     }
 }
 
-impl Fold {
+impl HistoryState {
     pub(super) fn on_records_begin(&mut self, name: &str) {
         self.forget_activities(name, |_| true);
         for missed in self.node(name).report.take().into_iter().flat_map(|report| report.unheard) {

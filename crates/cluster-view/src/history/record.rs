@@ -48,7 +48,6 @@ pub enum Fact {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct NodeReport {
-    #[serde(rename = "Standing")]
     pub phase: MembershipPhase,
     /// The lineage of its store.
     pub lineage: Lineage,

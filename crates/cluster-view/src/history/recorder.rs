@@ -18,13 +18,13 @@ pub struct Recorder {
     incarnation: u64,
     own: NodeObserver,
     replicated: StateObserver,
-    dropped: Dropped,
+    dropped: CompactedState,
     records: VecDeque<Record>,
 }
 
 /// The state that the dropped records lead to.
 #[derive(Clone, Debug, Default)]
-struct Dropped {
+struct CompactedState {
     count: u64,
     at: u64,
     version: Version,
@@ -43,7 +43,7 @@ impl Recorder {
             incarnation,
             own: NodeObserver::new(node, is_forced),
             replicated: StateObserver::default(),
-            dropped: Dropped::default(),
+            dropped: CompactedState::default(),
             records: VecDeque::new(),
         }
     }
@@ -80,7 +80,7 @@ impl Recorder {
     }
 }
 
-impl Dropped {
+impl CompactedState {
     fn add(&mut self, record: Record) {
         self.count += 1;
         self.at = self.at.max(record.at);

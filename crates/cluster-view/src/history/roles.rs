@@ -6,7 +6,7 @@ use cluster_api::Guid;
 use cluster_engine::state::MoveKind;
 use cluster_engine::{Activity, MembershipPhase};
 
-use super::fold::Fold;
+use super::fold::HistoryState;
 use super::incidents::{Item, StepKind};
 use super::nodes::{Evidence, NodeTrack};
 use super::output::{NodeStatus, Outage, ResourceLane, RoleLane, RoleSpan, RoleStatus};
@@ -234,7 +234,7 @@ fn idle_status<'a>(is_wanted: bool, mut resources: impl Iterator<Item = &'a Role
     }
 }
 
-impl Fold {
+impl HistoryState {
     fn agreed_role(&self, id: Guid) -> Option<&Role> {
         self.states.get(&self.lineage)?.role(id)
     }

@@ -7,7 +7,9 @@ use super::incidents::{Draft, Item, Step, StepKind};
 use super::nodes::Votes;
 use super::output::{Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, Text};
 use super::record::Cuts;
-use super::text::{CutTense, MAX_NAMES, format_duration, list, names_or_count, node, nodes, plural, role, roles, text};
+use super::text::{
+    CutStatus, MAX_NAMES, format_duration, list, names_or_count, node, nodes, plural, role, roles, text,
+};
 
 impl Draft {
     /// `None` if it has no step.
@@ -239,7 +241,7 @@ impl Step {
             StepKind::Silent => text!("{} fell silent", subject),
             StepKind::LostContact if subject.0.is_empty() => text!("the nodes lost contact"),
             StepKind::LostContact => text!("{} lost contact", subject),
-            StepKind::Cut => self.cuts().describe(CutTense::Made),
+            StepKind::Cut => self.cuts().describe(CutStatus::Made),
             StepKind::Failed => text!("{} failed", subject),
             StepKind::Paused => text!("{} {} paused", subject, was),
             StepKind::MoveAsked => text!("{} {} told to move", subject, was),
@@ -266,7 +268,7 @@ impl Step {
                 text!("{} discarded {} database, to get that of the forced cluster", subject, self.word("its", "their"))
             }
             StepKind::Resumed => text!("{} {} resumed", subject, was),
-            StepKind::Restored => self.cuts().describe(CutTense::Restored),
+            StepKind::Restored => self.cuts().describe(CutStatus::Restored),
             StepKind::Joined => text!("{} joined again", subject),
             StepKind::QuorumBack => text!("quorum was back"),
             StepKind::Back => text!("{} {} online again", subject, was),

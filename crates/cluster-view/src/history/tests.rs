@@ -125,7 +125,7 @@ fn steps(history: &History) -> Vec<String> {
 }
 
 #[test]
-fn end_without_last_records_is_told_alike_before_and_after_the_restart() {
+fn end_without_last_records_is_reported_alike_before_and_after_the_restart() {
     let ends = [(Process::Killed, "n1 was killed"), (Process::Crashed, "The service of n1 ended unexpectedly")];
     for (end, title) in ends {
         let mut lab = Lab::new();
@@ -178,7 +178,7 @@ fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
 }
 
 #[test]
-fn role_that_stops_with_its_lease_is_told_with_its_node() {
+fn role_that_stops_with_its_lease_is_reported_with_its_node() {
     let mut lab = Lab::new();
     let facts = vec![
         (2_000, report("n1", MembershipPhase::InGrace, &["n2", "n3"])),

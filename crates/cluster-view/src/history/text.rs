@@ -132,7 +132,7 @@ pub fn format_duration(ms: u64) -> String {
 
 /// How cuts are spoken of.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum CutTense {
+pub(super) enum CutStatus {
     InForce,
     Made,
     Restored,
@@ -169,10 +169,10 @@ impl Cuts {
     }
 
     /// A clause such as `n1 is cut off from n2 and n3`.
-    pub(super) fn describe(&self, tense: CutTense) -> Text {
+    pub(super) fn describe(&self, tense: CutStatus) -> Text {
         let be =
-            |count| if tense == CutTense::InForce { plural(count, "is", "are") } else { plural(count, "was", "were") };
-        let word = |cut, restored| if tense == CutTense::Restored { restored } else { cut };
+            |count| if tense == CutStatus::InForce { plural(count, "is", "are") } else { plural(count, "was", "were") };
+        let word = |cut, restored| if tense == CutStatus::Restored { restored } else { cut };
         let mut clauses = Vec::new();
         for (links, suffix) in [(&self.links, ""), (&self.partial_links, " on some networks")] {
             let pairs: BTreeSet<(&String, &String)> = links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
@@ -206,9 +206,9 @@ impl Cuts {
             clauses.push(text!("{} {} {} the storage", nodes(&self.storage), be(count), verb));
         }
         let power = match tense {
-            CutTense::InForce => "has no power",
-            CutTense::Made => "lost its power",
-            CutTense::Restored => "got its power back",
+            CutStatus::InForce => "has no power",
+            CutStatus::Made => "lost its power",
+            CutStatus::Restored => "got its power back",
         };
         clauses.extend(self.sites.iter().map(|site| text!("site {} {}", site.as_str(), power)));
         list(clauses)

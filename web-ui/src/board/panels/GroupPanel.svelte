@@ -4,7 +4,7 @@
   import { encodeSegment } from '../../api/client';
   import type { Group } from '../../api/types';
   import { cluster } from '../../stores/cluster.svelte';
-  import { objectHref } from '../../ui/addresses';
+  import { objectHref } from '../../ui/routes';
   import CommandList from '../../ui/CommandList.svelte';
   import Countdown from '../../ui/Countdown.svelte';
   import { moveTargets } from '../move-targets';

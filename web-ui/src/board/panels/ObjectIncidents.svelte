@@ -2,7 +2,7 @@
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
   import IncidentLink from '../../timeline/IncidentLink.svelte';
-  import { href } from '../../ui/addresses';
+  import { href } from '../../ui/routes';
 
   let { kind, name }: { kind: 'Node' | 'Group'; name: string } = $props();
 

@@ -6,7 +6,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { Refreshed } from '../../stores/refreshed.svelte';
   import { router } from '../../stores/router.svelte';
-  import { objectHref } from '../../ui/addresses';
+  import { objectHref } from '../../ui/routes';
 
   let { role }: { role: string } = $props();
 

@@ -9,7 +9,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { router } from '../../stores/router.svelte';
   import { mergeNotices, type HistoryEntry } from '../../timeline/event-history';
-  import { href, objectHref } from '../../ui/addresses';
+  import { href, objectHref } from '../../ui/routes';
   import { formatTime } from '../../ui/format';
   import PageHeader from '../../ui/PageHeader.svelte';
   import { QuorumEngine } from '../quorum-engine';

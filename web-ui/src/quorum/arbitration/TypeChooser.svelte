@@ -4,7 +4,7 @@
   import type { ResourceType } from '../../api/types';
   import { readTable } from '../../roles/role-requests';
   import { router } from '../../stores/router.svelte';
-  import { href, type Query } from '../../ui/addresses';
+  import { href, type Query } from '../../ui/routes';
   import { compareNames } from '../../ui/format';
 
   let { label, query = {} }: { label: string; query?: Query } = $props();

@@ -4,7 +4,7 @@
   import { playground } from '../../sim/playground.svelte';
   import { sim } from '../../sim/sim.svelte';
   import { router } from '../../stores/router.svelte';
-  import { href } from '../../ui/addresses';
+  import { href } from '../../ui/routes';
   import { formatCount } from '../../ui/format';
   import Icon from '../../ui/Icon.svelte';
   import PageHeader from '../../ui/PageHeader.svelte';

@@ -1,6 +1,6 @@
 <!-- What can be studied, and the button that stops or repeats the present study. -->
 <script lang="ts">
-  import { href } from '../../ui/addresses';
+  import { href } from '../../ui/routes';
   import { EXAMPLES } from './examples';
   import type { StudyRun } from './study-run.svelte';
 

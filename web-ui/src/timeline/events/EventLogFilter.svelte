@@ -3,7 +3,7 @@
   import { LEVELS, type ObjectKind } from '../../api/types';
   import { cluster } from '../../stores/cluster.svelte';
   import type { EventFilter } from '../event-history';
-  import { KINDS } from '../../ui/addresses';
+  import { KINDS } from '../../ui/routes';
   import Icon from '../../ui/Icon.svelte';
 
   interface Props {

@@ -1,7 +1,7 @@
 <!-- One event: time, level, component and text. Expands to the reasons behind a decision. -->
 <script lang="ts">
   import { cluster } from '../../stores/cluster.svelte';
-  import { href, KINDS, objectHref } from '../../ui/addresses';
+  import { href, KINDS, objectHref } from '../../ui/routes';
   import { router } from '../../stores/router.svelte';
   import type { HistoryEntry } from '../event-history';
   import { formatTime, levelTone, humanize, STEP_DESCRIPTIONS, stepTone } from '../../ui/format';

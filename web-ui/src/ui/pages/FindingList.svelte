@@ -1,7 +1,7 @@
 <!-- What the nodes have seen a library do wrong: forbidden calls, slow calls, deadlocks and crashes. -->
 <script lang="ts">
   import type { LibraryFinding } from '../../stores/library-findings.svelte';
-  import { href } from '../addresses';
+  import { href } from '../routes';
   import { formatCount, formatTime, humanize } from '../format';
   import Icon from '../Icon.svelte';
 

@@ -4,7 +4,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { router } from '../../stores/router.svelte';
   import EventLog from '../../timeline/events/EventLog.svelte';
-  import { href } from '../addresses';
+  import { href } from '../routes';
   import { formatTime } from '../format';
   import PageHeader from '../PageHeader.svelte';
   import SubBar from '../SubBar.svelte';

@@ -1,6 +1,6 @@
 <!-- Names as links, separated by commas. A long list is cut short. -->
 <script lang="ts">
-  import type { LinkedKind } from '../addresses';
+  import type { LinkedKind } from '../routes';
   import NameLink from '../NameLink.svelte';
 
   interface Props {

@@ -5,7 +5,7 @@
   import type { Network } from '../../api/types';
   import { Refreshed } from '../../stores/refreshed.svelte';
   import { router } from '../../stores/router.svelte';
-  import { findNamed } from '../addresses';
+  import { findNamed } from '../routes';
   import NotFound from '../NotFound.svelte';
   import ObjectProperties from '../ObjectProperties.svelte';
   import PageHeader from '../PageHeader.svelte';

@@ -3,7 +3,7 @@
   import { registerType } from '../../api/admin-actions';
   import { router } from '../../stores/router.svelte';
   import { ui } from '../../stores/ui.svelte';
-  import { objectHref } from '../addresses';
+  import { objectHref } from '../routes';
   import PageHeader from '../PageHeader.svelte';
   import SubBar from '../SubBar.svelte';
 

@@ -6,7 +6,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { router } from '../../stores/router.svelte';
   import ActionMenu from '../ActionMenu.svelte';
-  import { findNamed, href } from '../addresses';
+  import { findNamed, href } from '../routes';
   import NameLink from '../NameLink.svelte';
   import NotFound from '../NotFound.svelte';
   import { linkMenu, nodeMenu, roleMenu } from '../object-menus';

@@ -8,7 +8,7 @@
   import { Refreshed } from '../../stores/refreshed.svelte';
   import { router } from '../../stores/router.svelte';
   import { ui } from '../../stores/ui.svelte';
-  import { href, objectHref } from '../addresses';
+  import { href, objectHref } from '../routes';
   import { formatValue, parseValue } from '../format';
   import Icon from '../Icon.svelte';
   import PageHeader from '../PageHeader.svelte';

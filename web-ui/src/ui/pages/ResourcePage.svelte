@@ -3,7 +3,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { router } from '../../stores/router.svelte';
   import ResourceDetails from '../../trace/ResourceDetails.svelte';
-  import { findNamed } from '../addresses';
+  import { findNamed } from '../routes';
   import NotFound from '../NotFound.svelte';
   import SubBar from '../SubBar.svelte';
 

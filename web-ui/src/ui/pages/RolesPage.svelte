@@ -3,7 +3,7 @@
   import { cluster } from '../../stores/cluster.svelte';
   import { router } from '../../stores/router.svelte';
   import ActionMenu from '../ActionMenu.svelte';
-  import { href } from '../addresses';
+  import { href } from '../routes';
   import { compareNames, formatCount, formatDependencies, formatDuration, formatTime } from '../format';
   import Icon from '../Icon.svelte';
   import NameLink from '../NameLink.svelte';

@@ -11,7 +11,7 @@
   import LibraryBuild from '../../trace/LibraryBuild.svelte';
   import LibraryChecks from '../../trace/LibraryChecks.svelte';
   import ActionMenu from '../ActionMenu.svelte';
-  import { findNamed } from '../addresses';
+  import { findNamed } from '../routes';
   import NotFound from '../NotFound.svelte';
   import { typeMenu } from '../object-menus';
   import ObjectProperties from '../ObjectProperties.svelte';

@@ -1,7 +1,7 @@
 /** What the list of networks and a network's page share. */
 import { setNetworkOrder } from '../../api/admin-actions';
 import type { Network } from '../../api/types';
-import { objectHref } from '../addresses';
+import { objectHref } from '../routes';
 import type { MenuItem } from '../object-menus';
 
 /** A network's state follows from heartbeats, and changes without a change of the cluster's state. */

@@ -92,7 +92,7 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
         }
         harness.terminate(id)?;
         harness.expect_stopped("Terminate of a resource whose Online has failed")?;
-        harness.end_disturbance()?;
+        harness.stop_fault_injection()?;
         harness.online(id).context("after a call had failed once")?;
         harness.terminate(id)
     })?;
@@ -112,7 +112,7 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     let mut tried = fail_each(fixture, &mut harness, points, |harness, point| {
         harness.arm(Fault::Fail(point.site)).and_then(|()| controls(harness))
     })?;
-    harness.end_disturbance()?;
+    harness.stop_fault_injection()?;
 
     let polls = |harness: &mut Harness| harness.looks_alive(id).and_then(|_| harness.is_alive(id)).map(drop);
     harness.online(id).context("after calls of control codes had failed")?;
@@ -136,7 +136,7 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
             work(harness)?;
             harness.terminate(id)?;
             harness.expect_stopped("Terminate has returned")?;
-            harness.end_disturbance()
+            harness.stop_fault_injection()
         })?;
     }
     fixture.close(harness, id)?;

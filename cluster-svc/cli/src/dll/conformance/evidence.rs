@@ -27,7 +27,7 @@ pub(super) struct Evidence {
     /// Log lines of a monitor itself at warning level or above.
     pub(super) warnings: BTreeSet<String>,
     /// The test is causing failures, so a monitor's warnings say nothing about the library.
-    pub(super) is_disturbed: bool,
+    pub(super) is_injecting_faults: bool,
     /// The library's most recent log lines.
     pub(super) log_tail: VecDeque<String>,
     /// Of the first monitor that was given up without an orderly end.
@@ -60,7 +60,7 @@ impl SharedEvidence {
 
     pub(super) fn warn(&self, text: String) {
         let mut evidence = self.lock();
-        if !evidence.is_disturbed && evidence.warnings.len() < MAX_WARNINGS {
+        if !evidence.is_injecting_faults && evidence.warnings.len() < MAX_WARNINGS {
             evidence.warnings.insert(text);
         }
     }

@@ -103,7 +103,7 @@ fn codes() -> Vec<u32> {
 fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     // Refusals are logged.
-    fixture.evidence.lock().is_disturbed = true;
+    fixture.evidence.lock().is_injecting_faults = true;
     let send = |harness: &mut Harness, code: u32, input: &[u8], size: u32| {
         let is_of_type = control::object(code) == 2;
         let result = if is_of_type {
@@ -215,7 +215,7 @@ fn unusual_names(fixture: &mut CaseFixture) -> CaseResult {
         vec!["100%s %1 %2!s! é日本😀".to_owned(), "é".repeat(100) + &"n".repeat(150)]
     };
     for name in &names {
-        fixture.evidence.lock().is_disturbed = true;
+        fixture.evidence.lock().is_injecting_faults = true;
         // It may refuse a name that it cannot use.
         if harness.open(id, name, fixture.library.clone(), quiet_timing()).context("with an unusual name")?
             != Status::Opened

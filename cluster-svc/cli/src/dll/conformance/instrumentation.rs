@@ -84,9 +84,9 @@ impl Harness {
         instrumentation.ask(&command).ok_or_else(|| self.crash_error())
     }
 
-    /// Until [`Harness::end_disturbance`], the monitor's warnings do not count.
+    /// Until [`Harness::stop_fault_injection`], the monitor's warnings do not count.
     pub(super) fn arm(&mut self, fault: Fault) -> Result<()> {
-        self.evidence.lock().is_disturbed = true;
+        self.evidence.lock().is_injecting_faults = true;
         self.instruct(Command::Arm(fault)).map(drop)
     }
 
@@ -95,10 +95,10 @@ impl Harness {
     }
 
     /// The disturbance is over, and so are the failures that it has caused.
-    pub(super) fn end_disturbance(&mut self) -> Result<()> {
+    pub(super) fn stop_fault_injection(&mut self) -> Result<()> {
         self.disarm()?;
         self.unsolicited_statuses(Duration::ZERO)?;
-        self.evidence.lock().is_disturbed = false;
+        self.evidence.lock().is_injecting_faults = false;
         Ok(())
     }
 

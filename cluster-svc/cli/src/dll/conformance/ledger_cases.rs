@@ -316,7 +316,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     if survivors.is_empty() {
         return Ok("nothing was seen to outlive the monitor".into());
     }
-    fixture.evidence.lock().is_disturbed = true;
+    fixture.evidence.lock().is_injecting_faults = true;
     let mut second = fixture.open_on(1, id)?;
     let status = second.call_and_wait(id, EntryPoint::Online)?;
     let survives =

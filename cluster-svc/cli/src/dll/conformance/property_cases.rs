@@ -180,7 +180,7 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
     let (mut first, id) = fixture.open_quiet_resource()?;
     let mut second = fixture.open_on(2, id)?;
     // Refusals are logged.
-    fixture.evidence.lock().is_disturbed = true;
+    fixture.evidence.lock().is_injecting_faults = true;
     let mut count = 0;
     for property in writable(&mut first, id)? {
         let name = &property.name;
@@ -226,7 +226,7 @@ fn checks_properties(harness: &mut Harness, id: u128) -> Result<bool> {
 
 fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
-    fixture.evidence.lock().is_disturbed = true;
+    fixture.evidence.lock().is_injecting_faults = true;
     if !checks_properties(&mut harness, id)? {
         fixture.close(harness, id)?;
         return Ok("it leaves its properties to the monitor".into());
@@ -283,7 +283,7 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     let given = std::mem::take(&mut fixture.properties);
     let id = fixture.create_resource()?;
     fixture.properties = given;
-    fixture.evidence.lock().is_disturbed = true;
+    fixture.evidence.lock().is_injecting_faults = true;
     let mut harness = fixture.open_on(1, id).context("a resource is created before its properties can be set")?;
     describe(&mut harness, id)?;
     let outcome = try_online(&mut harness, id)?;

@@ -80,7 +80,7 @@ fn sabotage(fixture: &mut CaseFixture) -> CaseResult {
                 harness.looks_alive(id)?;
                 harness.is_alive(id)?;
                 harness.terminate(id)?;
-                harness.end_disturbance()
+                harness.stop_fault_injection()
             })?;
         }
         // A move may begin before a poll has noticed.
@@ -153,7 +153,7 @@ fn expect_failure(
 fn recover(harness: &mut Harness, id: u128, what: &str) -> Result<()> {
     harness.terminate(id)?;
     harness.expect_stopped("Terminate has returned")?;
-    harness.end_disturbance()?;
+    harness.stop_fault_injection()?;
     harness.online(id).with_context(|| format!("after {what}"))?;
     harness.expect_alive(id, &format!("at its restart after {what}"))?;
     harness.terminate(id)
@@ -261,7 +261,7 @@ fn terminate_frozen(harness: &mut Harness, id: u128) -> Result<()> {
     }
     harness.instruct(Command::Signal(Signal::Thaw))?;
     harness.wait_for_status(id, request)?;
-    harness.end_disturbance()
+    harness.stop_fault_injection()
 }
 
 fn failed_start(fixture: &mut CaseFixture) -> CaseResult {

@@ -102,7 +102,7 @@ fn both_sides(
 /// Reports what is left, and ends the case then: it would be found again and again.
 fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Result<()> {
     anyhow::ensure!(footprint.expect_gone(harness, when)?, "something is left of the resource after {when}");
-    harness.end_disturbance()
+    harness.stop_fault_injection()
 }
 
 fn of_online(fixture: &mut CaseFixture) -> CaseResult {

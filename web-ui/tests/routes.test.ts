@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { href, objectHref, parseAddress } from '../src/ui/addresses';
+import { href, objectHref, parseAddress } from '../src/ui/routes';
 import { parseLog } from '../src/ui/pages/cluster-log';
 
 describe('an address', () => {
