@@ -199,6 +199,16 @@ fn scenario_lines(fault: &Fault, state: &ClusterState) -> Vec<String> {
     }
 }
 
+/// A sentence for a witness whose site has no nodes, as a misspelt one has too; `None` for any other.
+#[must_use]
+pub fn describe_separate_witness_site(layout: &Layout) -> Option<String> {
+    let (site, sites) = (layout.witness_site.as_deref()?, layout.sites());
+    let is_separate = !sites.is_empty() && !sites.iter().any(|other| cluster_api::names::same(other, site));
+    is_separate.then(|| {
+        format!("The witness's site '{site}' has no nodes, so it counts as apart from '{}'.", sites.join("' and '"))
+    })
+}
+
 /// Whether [`UNKNOWN_WITNESS_SITE`] applies.
 #[must_use]
 pub fn is_witness_site_unknown(layout: &Layout) -> bool {
@@ -294,6 +304,7 @@ fn quorum(layout: &Layout, status: &Status) -> Result<Vec<Finding>, ExploreError
     if is_witness_site_unknown(layout) {
         findings.push(warning(UNKNOWN_WITNESS_SITE.into()));
     }
+    findings.extend(describe_separate_witness_site(layout).map(|text| finding(Outcome::Success, text)));
     findings.extend(advice.warnings.into_iter().map(warning));
     let outcome = if advice.candidates[0].is_current { Outcome::Success } else { Outcome::Warning };
     findings.push(finding(outcome, advice.recommendation.join("\n")));
@@ -340,13 +351,19 @@ fn cut_links(world: &World, state: &ClusterState) -> Vec<Finding> {
     names.map(|pair| warning(format!("A link between {pair} is cut; the faults were played without it."))).collect()
 }
 
-/// Names the first pair of nodes that has one route only.
+/// Names the first pair of nodes that has one route only, and counts the others.
 fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
-    let mut pairs = state.nodes.keys().flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
-    match pairs.find(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2) {
+    let pairs = state.nodes.keys().flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
+    let mut pairs = pairs.filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
+    match pairs.next() {
         Some((a, b)) => {
             let (a, b) = (state.node_name(a), state.node_name(b));
-            vec![warning(format!("{a} and {b} reach each other by one network only, a single point of failure."))]
+            let others = match pairs.count() {
+                0 => String::new(),
+                count => format!(" So do {count} other pair(s) of nodes."),
+            };
+            let text = format!("{a} and {b} reach each other by one network only, a single point of failure.{others}");
+            vec![warning(text)]
         }
         None if state.nodes.len() == 1 => Vec::new(),
         None => or_success(Vec::new(), "All nodes reach each other by several networks."),

@@ -125,7 +125,7 @@ async fn show_placement(session: &Session, name: &str) -> Result<()> {
     let placement = session.client.placement(name).await?;
     session.print(&placement, || {
         let mut chosen = match &placement.chosen {
-            Some(node) => format!("A failover would put it on {node}.\n"),
+            Some(node) => format!("The failure of a resource would put it on {node}.\n"),
             None => "No other node can take it.\n".to_owned(),
         };
         for (occasion, node) in

@@ -77,7 +77,7 @@ fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {
             notes.push("witness".to_owned());
         }
         if n.node_weight == 0 || n.dynamic_weight == 0 {
-            notes.push("no vote".to_owned());
+            notes.push("node has no vote".to_owned());
         }
         if n.status_information != "Normal" {
             notes.push(n.status_information.clone());

@@ -144,7 +144,7 @@ fn read_only_commands_print_the_cluster_state() {
             Network Name        Network Name
             Physical Disk       Physical Disk
             $ cluster group placement Web
-            A failover would put it on n3.
+            The failure of a resource would put it on n3.
 
             Node Verdict
             ---- -------
@@ -462,7 +462,7 @@ fn quorum_is_shown_explained_and_set() {
             ---- -- ----- ------
             n1   1  Up    Available Storage, Cluster Group, Storage, Web (witness)
             n2   2  Up
-            n3   3  Up                                                   (no vote)
+            n3   3  Up                                                   (node has no vote)
 
             Group, Resource   State   OwnerNode Type
             ---------------   -----   --------- ----

@@ -176,10 +176,10 @@ async fn supervise(
         std::future::pending::<()>().await;
     };
     let reason = tokio::select! {
-        _ = child.wait() => "ended",
-        () = shared.stop.notified() => "is no longer needed",
-        () = start_timeout => "did not get ready",
-        () = wait_for_heartbeat_loss(&shared) => "does not answer: its wineserver is gone",
+        exit = child.wait() => exit.map_or_else(|_| "ended".to_owned(), |status| format!("ended ({status})")),
+        () = shared.stop.notified() => "is no longer needed".to_owned(),
+        () = start_timeout => "did not get ready".to_owned(),
+        () = wait_for_heartbeat_loss(&shared) => "does not answer: its wineserver is gone".to_owned(),
     };
     let was_ready = ready_file(&config.run_dir).exists();
     clear_ready(&config.run_dir);

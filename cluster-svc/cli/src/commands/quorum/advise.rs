@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use cluster_engine::quorum::{Advice, Candidate, Layout, Model, Score, advise};
-use cluster_sim::validation::{UNKNOWN_WITNESS_SITE, is_witness_site_unknown};
+use cluster_sim::validation::{UNKNOWN_WITNESS_SITE, describe_separate_witness_site, is_witness_site_unknown};
 
 use crate::commands::examine::ExaminedCluster;
 use crate::error::into_usage_error;
@@ -20,7 +20,8 @@ pub(crate) fn report(cluster: &ExaminedCluster, is_json: bool) -> Result<String>
 
 fn to_text(layout: &Layout, advice: &Advice) -> String {
     let is_place_unknown = is_witness_site_unknown(layout);
-    let sentences = advice.warnings.iter().chain(&advice.recommendation).map(String::as_str);
+    let separate_site = describe_separate_witness_site(layout);
+    let sentences = separate_site.iter().chain(&advice.warnings).chain(&advice.recommendation).map(String::as_str);
     let sentences: Vec<&str> = is_place_unknown.then_some(UNKNOWN_WITNESS_SITE).into_iter().chain(sentences).collect();
     let ranked = advice.candidates.iter().enumerate();
     let shown = ranked.filter(|(index, candidate)| *index < SHOWN_CANDIDATES || candidate.is_current);

@@ -93,7 +93,7 @@ fn sabotage(fixture: &mut CaseFixture) -> CaseResult {
     done.extend((threads > 0).then_some("calls of its threads failed"));
     fixture.close(harness, id)?;
     Ok(if done.is_empty() {
-        "no process, socket or file was seen that could be taken from it".into()
+        "IsAlive was NOT tested: there is no process or socket to take from it, and no file that Offline removes".into()
     } else {
         done.join("; ")
     })
