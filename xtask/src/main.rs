@@ -107,11 +107,12 @@ fn demo(arguments: &[OsString]) -> Result<()> {
 }
 
 fn bench(arguments: &[OsString]) -> Result<()> {
-    // Apart from the example, which would give the programs under test the features of dev-dependencies.
-    install::build()?;
+    web::build()?;
+    // The same programs as in a package. Built together with the example, they would get the features of dev-dependencies.
     let packages = install::PACKAGES.join(" -p ");
-    for target in ["wolfden-tests --bin bench", "cluster-sim --example large_cluster"] {
-        run(&mut cargo(&format!("build --release --locked -p {packages} -p {target}")))?;
-    }
+    run(&mut cargo(&format!(
+        "build --release --locked -p {packages} -p wolfden-tests --lib --bin cluster --bin bench"
+    )))?;
+    run(&mut cargo("build --release --locked -p cluster-sim --example large_cluster"))?;
     run(std::process::Command::new(workspace::target_dir().join("release/bench")).args(arguments))
 }
