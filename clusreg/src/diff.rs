@@ -28,6 +28,23 @@ impl Hive {
         diff_keys(&self.root, &newer.root, String::new(), &mut differences);
         differences
     }
+
+    /// Same result as `self == other`, provided that the two `earlier` hives are equal. It is much faster if they are
+    /// recent versions of `self` and `other`, because only the keys that have changed since then are compared.
+    pub fn eq_since(&self, other: &Hive, earlier: [&Hive; 2]) -> bool {
+        self.bytes() == other.bytes() && keys_eq_since(&self.root, &other.root, earlier.map(|hive| &*hive.root))
+    }
+}
+
+fn keys_eq_since(left: &Node, right: &Node, earlier: [&Node; 2]) -> bool {
+    let Node { name, last_write, values, keys } = left;
+    *name == right.name
+        && *last_write == right.last_write
+        && values.eq_since(&right.values, earlier.map(|node| &node.values))
+        && keys.eq_since_by(&right.keys, earlier.map(|node| &node.keys), |left, right, earlier| match earlier {
+            Some(earlier) => left.0 == right.0 && keys_eq_since(left.1, right.1, earlier),
+            None => left == right,
+        })
 }
 
 fn diff_keys(old: &Node, new: &Node, path: String, differences: &mut Vec<Difference>) {

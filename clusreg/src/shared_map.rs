@@ -135,6 +135,40 @@ impl<K, V> SharedMap<K, V> {
         Arc::ptr_eq(&self.chunks, &other.chunks)
     }
 
+    /// Same result as `self == other`, provided that the two `earlier` maps are equal. Entries that `self` still shares
+    /// with the first of them, and `other` with the second, are not compared again.
+    #[must_use]
+    pub fn eq_since(&self, other: &Self, earlier: [&Self; 2]) -> bool
+    where
+        K: PartialEq,
+        V: PartialEq,
+    {
+        self.eq_since_by(other, earlier, |left, right, _| left == right)
+    }
+
+    /// Like [`SharedMap::eq_since`]. `eq` compares two entries, given any earlier values at their position.
+    pub fn eq_since_by(
+        &self,
+        other: &Self,
+        earlier: [&Self; 2],
+        eq: impl Fn((&K, &V), (&K, &V), Option<[&V; 2]>) -> bool,
+    ) -> bool {
+        if self.is_copy_of(earlier[0]) && other.is_copy_of(earlier[1]) {
+            return true;
+        }
+        if self.len != other.len {
+            return false;
+        }
+        // Pairing by position is enough. After an insertion the earlier values belong to another key, but they are
+        // still equal to each other.
+        let mut earlier_values = earlier[0].values().zip(earlier[1].values());
+        self.iter().zip(other).all(|(left, right)| match earlier_values.next() {
+            // A value never moves to another key, so the keys are unchanged too.
+            Some((old_left, old_right)) if std::ptr::eq(left.1, old_left) && std::ptr::eq(right.1, old_right) => true,
+            old_values => eq(left, right, old_values.map(Into::into)),
+        })
+    }
+
     /// The values that a later copy does not share with this one, in order, as (old, new) pairs; either may be missing.
     /// Shared chunks are skipped.
     #[must_use]
@@ -354,6 +388,36 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn eq_since_notices_a_change_on_either_side() {
+        let new_map = || (0..70).map(|key| (2 * key, 0)).collect::<SharedMap<u8, u8>>();
+        let earlier = [new_map(), new_map()];
+        // Nothing, new values, new keys in the middle, and new keys at the end.
+        let changes = [
+            None,
+            Some((80, 1)),
+            Some((80, 2)),
+            Some((81, 0)),
+            Some((83, 0)),
+            Some((200, 0)),
+            Some((200, 1)),
+            Some((201, 0)),
+        ];
+        let changed = |side: usize, change: Option<(u8, u8)>| {
+            let mut map = earlier[side].clone();
+            if let Some((key, value)) = change {
+                map.insert(key, value);
+            }
+            map
+        };
+        for left in changes {
+            for right in changes {
+                let is_equal = changed(0, left).eq_since(&changed(1, right), earlier.each_ref());
+                assert_eq!(is_equal, left == right, "{left:?} and {right:?}");
+            }
+        }
+    }
 
     proptest! {
         /// `SharedMap` behaves like a `BTreeMap`, and changing it does not affect its clones.

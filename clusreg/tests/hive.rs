@@ -206,6 +206,24 @@ fn differences_are_listed_by_key() {
 
 proptest! {
     #[test]
+    fn eq_since_agrees_with_a_full_comparison(
+        hive in strategies::hive(),
+        common in strategies::root_batch(),
+        one_sided in proptest::option::of(strategies::root_batch()),
+    ) {
+        let replica: Hive = postcard::from_bytes(&postcard::to_stdvec(&hive).expect("serializable")).expect("valid");
+        let mut left = hive.clone();
+        let mut right = replica.clone();
+        // A refused batch changes nothing, which is a case too.
+        let _ = left.apply(&common, NOW);
+        for batch in [common].iter().chain(&one_sided) {
+            let _ = right.apply(batch, NOW);
+        }
+        prop_assert_eq!(left.eq_since(&right, [&hive, &replica]), left == right);
+        prop_assert_eq!(right.eq_since(&left, [&replica, &hive]), left == right);
+    }
+
+    #[test]
     fn a_refused_batch_changes_nothing_and_an_accepted_one_reports_its_changes(hive in strategies::hive(), batch in strategies::batch()) {
         let mut changed = hive.clone();
         let bytes = hive.bytes();

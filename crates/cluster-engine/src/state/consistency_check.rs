@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use clusreg::Difference;
 use cluster_api::object::folder;
 use cluster_api::rpc::Kind;
 use cluster_api::{Guid, NodeId, names};
@@ -60,11 +61,99 @@ impl ClusterState {
     /// # Errors
     /// The first contradiction found.
     pub fn check(&self) -> Result<(), Inconsistency> {
+        self.check_references()?;
+        self.check_against_registry()
+    }
+
+    /// Same result as [`ClusterState::check`], provided that `earlier` has passed it. The caches are rebuilt only if they
+    /// or the registry have changed since then. Changes in the top-level key `data_key`, from which the engine must
+    /// read nothing, do not count.
+    ///
+    /// # Errors
+    /// The first contradiction found.
+    pub fn check_since(&self, earlier: &ClusterState, data_key: &str) -> Result<(), Inconsistency> {
+        self.check_references()?;
+        let is_in_data_key = |difference: &Difference| {
+            let (Difference::Put { path } | Difference::Removed { path }) = difference;
+            path.split('\\').next() == Some(data_key)
+        };
+        if self.has_derived_data_of(earlier) && earlier.hive.diff(&self.hive).iter().all(is_in_data_key) {
+            return Ok(());
+        }
+        self.check_against_registry()
+    }
+
+    /// Same result as `self == other`, provided that the two `earlier` states are equal. It is much faster if they are
+    /// recent versions of `self` and `other`, because the parts that neither has changed are skipped.
+    #[must_use]
+    pub fn eq_since(&self, other: &ClusterState, earlier: [&ClusterState; 2]) -> bool {
+        // All fields are named, so that a new one cannot be forgotten.
+        let ClusterState {
+            hive,
+            nodes,
+            groups,
+            resources,
+            types,
+            recent_notices,
+            group_names,
+            resource_names,
+            config,
+            level,
+            at,
+            applied,
+            next_voter,
+            quorum,
+            outcomes,
+            done_below,
+            shutdown,
+            cold_start,
+            last_eviction_at,
+            lost_links,
+            disconnected,
+            capacity,
+            previous_timeouts,
+            type_notification,
+            single_instance_resources,
+            dependent_groups,
+        } = self;
+        hive.eq_since(&other.hive, earlier.map(|state| &state.hive))
+            && nodes.eq_since(&other.nodes, earlier.map(|state| &state.nodes))
+            && groups.eq_since(&other.groups, earlier.map(|state| &state.groups))
+            && resources.eq_since(&other.resources, earlier.map(|state| &state.resources))
+            && types.eq_since(&other.types, earlier.map(|state| &state.types))
+            && recent_notices.eq_since(&other.recent_notices, earlier.map(|state| &state.recent_notices))
+            && group_names.eq_since(&other.group_names, earlier.map(|state| &state.group_names))
+            && resource_names.eq_since(&other.resource_names, earlier.map(|state| &state.resource_names))
+            && *config == other.config
+            && *level == other.level
+            && *at == other.at
+            && *applied == other.applied
+            && *next_voter == other.next_voter
+            && *quorum == other.quorum
+            && *outcomes == other.outcomes
+            && *done_below == other.done_below
+            && *shutdown == other.shutdown
+            && *cold_start == other.cold_start
+            && *last_eviction_at == other.last_eviction_at
+            && *lost_links == other.lost_links
+            && *disconnected == other.disconnected
+            && *capacity == other.capacity
+            && *previous_timeouts == other.previous_timeouts
+            && *type_notification == other.type_notification
+            && *single_instance_resources == other.single_instance_resources
+            && *dependent_groups == other.dependent_groups
+    }
+
+    fn check_references(&self) -> Result<(), Inconsistency> {
         self.groups.values().try_for_each(|group| self.check_group(group))?;
         self.resources.values().try_for_each(|resource| self.check_resource(resource))?;
         if let Some(witness) = self.quorum.witness.as_ref().filter(|w| !self.resources.contains_key(&w.resource)) {
             return Err(Inconsistency::UnknownQuorumResource(witness.resource));
         }
+        Ok(())
+    }
+
+    fn check_against_registry(&self) -> Result<(), Inconsistency> {
         self.check_keys(Kind::Node, self.nodes.keys())?;
         self.check_keys(Kind::Group, self.groups.keys())?;
         self.check_keys(Kind::Resource, self.resources.keys())?;

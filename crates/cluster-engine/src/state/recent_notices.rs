@@ -62,6 +62,13 @@ impl RecentNotices {
         }
     }
 
+    /// Same result as `self == other`, provided that the two `earlier` lists are equal.
+    pub(super) fn eq_since(&self, other: &RecentNotices, earlier: [&RecentNotices; 2]) -> bool {
+        let earlier = earlier.map(|recent| &recent.notices);
+        self.last == other.last
+            && self.notices.eq_since_by(&other.notices, earlier, |(_, left), (_, right), _| left == right)
+    }
+
     /// The position of the newest notice.
     #[must_use]
     pub fn last(&self) -> Option<NoticePosition> {

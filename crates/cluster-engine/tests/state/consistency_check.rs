@@ -1,5 +1,7 @@
 //! `ClusterState::check` finds each kind of corruption. That it accepts good states is shown by every other test.
 
+use std::sync::Arc;
+
 use clusreg::FileTime;
 use cluster_api::codes::win32;
 use cluster_api::registry::{Batch, Value};
@@ -26,7 +28,11 @@ fn inconsistency_after(corrupt: impl FnOnce(&mut ClusterState)) -> Inconsistency
         });
     }
     cluster.apply(Operation::AddDependency { dependent: APPLICATION.into(), provider: ADDRESS.into() });
+    let earlier = cluster.state.clone();
     corrupt(&mut cluster.state);
+    // The shortcuts that the simulator takes must notice it too.
+    assert_eq!(cluster.state.check_since(&earlier, "Data"), cluster.state.check());
+    assert!(!cluster.state.eq_since(&earlier, [&earlier, &earlier]));
     cluster.state.check().expect_err("the state is corrupt")
 }
 
@@ -81,10 +87,27 @@ fn typed_configuration_must_equal_the_registry() {
 }
 
 #[test]
+fn a_cache_must_not_change_without_the_registry() {
+    let assert_stale = |stale, corrupt: fn(&mut ClusterState)| {
+        assert_eq!(inconsistency_after(corrupt), Inconsistency::StaleCache(stale));
+    };
+    assert_stale(CachedItem::ClusterConfig, |state| Arc::make_mut(&mut state.config).name.clear());
+    assert_stale(CachedItem::NodeConfig(NodeId(2)), |state| {
+        state.nodes.get_mut(&NodeId(2)).unwrap().config.name.clear()
+    });
+    assert_stale(CachedItem::GroupConfig(GROUP), |state| {
+        Arc::make_mut(&mut state.groups.get_mut(&GROUP).unwrap().config).name.clear()
+    });
+    assert_stale(CachedItem::ResourceConfig(ADDRESS), |state| {
+        Arc::make_mut(&mut state.resources.get_mut(&ADDRESS).unwrap().config).name.clear()
+    });
+}
+
+#[test]
 fn the_name_index_must_equal_a_rebuild() {
     let actual = inconsistency_after(|state| {
         write_hive(state, &Batch::at(format!("Groups\\{GROUP}")).set_value("Name", Value::sz("Mail")));
-        std::sync::Arc::make_mut(&mut state.groups.get_mut(&GROUP).unwrap().config).name = "Mail".into();
+        Arc::make_mut(&mut state.groups.get_mut(&GROUP).unwrap().config).name = "Mail".into();
     });
     assert_eq!(actual, Inconsistency::StaleCache(CachedItem::Index));
 }

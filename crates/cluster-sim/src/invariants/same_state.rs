@@ -14,7 +14,7 @@ use cluster_api::NodeId;
 use cluster_engine::state::ClusterState;
 use cluster_engine::{Lineage, Notice, NoticePosition};
 
-use super::{CheckContext, Violation};
+use super::{CheckContext, Violation, acknowledged_writes};
 use crate::world::invariant_facts::Fact;
 use crate::world::{Observation, World};
 
@@ -26,6 +26,8 @@ const MAX_STATES: usize = 2 * cluster_engine::replica::DEFAULT_SNAPSHOT_ENTRIES 
 pub struct SameState {
     notices: VecMap<(Lineage, NoticePosition), Arc<Notice>>,
     states: BTreeMap<(Lineage, u64), (NodeId, Arc<ClusterState>)>,
+    /// Each node's last state, and the equal state that it was compared with. Only what has changed since is checked.
+    verified: VecMap<NodeId, [Arc<ClusterState>; 2]>,
 }
 
 impl SameState {
@@ -55,21 +57,33 @@ impl SameState {
     /// The first state at an index is validated, and every later one must equal it, caches included.
     fn check_state(&mut self, node: NodeId, lineage: Lineage, state: &Arc<ClusterState>) -> Result<(), Violation> {
         let index = state.applied;
-        match self.states.entry((lineage, index)) {
+        let verified = self.verified.get(&node);
+        let expected = match self.states.entry((lineage, index)) {
             Entry::Vacant(entry) => {
-                let invalid =
-                    |error| Violation::new("valid_state", format!("node {node}, after entry {index}: {error}"));
-                state.check().map_err(invalid)?;
+                let validity = match verified {
+                    Some([earlier, _]) => state.check_since(earlier, acknowledged_writes::KEY),
+                    None => state.check(),
+                };
+                validity.map_err(|error| {
+                    Violation::new("valid_state", format!("node {node}, after entry {index}: {error}"))
+                })?;
                 entry.insert((node, Arc::clone(state)));
+                Arc::clone(state)
             }
             Entry::Occupied(entry) => {
                 let (first, expected) = entry.get();
-                if state != expected {
+                let is_same = match verified {
+                    Some([earlier, earlier_expected]) => state.eq_since(expected, [earlier, earlier_expected]),
+                    None => state == expected,
+                };
+                if !is_same {
                     let message = format!("after entry {index}, node {node} has another state than node {first} had");
                     return Err(Violation::new("same_state", message));
                 }
+                Arc::clone(expected)
             }
-        }
+        };
+        self.verified.insert(node, [Arc::clone(state), expected]);
         if self.states.len() > MAX_STATES {
             self.states.pop_first();
         }

@@ -18,7 +18,7 @@ const NEVER: Millis = Millis(u32::MAX as u64);
 type Types = SharedMap<String, ResourceType>;
 
 impl ClusterState {
-    /// Rebuilds all derived data from the registry.
+    /// Rebuilds all derived data from the registry. `has_derived_data_of` must cover every field that is written here.
     pub(in crate::state) fn rebuild_derived_data(&mut self) {
         self.config = ClusterConfig::read(&self.hive).into();
         for node in self.nodes.values_mut() {
@@ -40,6 +40,29 @@ impl ClusterState {
         self.dependent_groups = self.groups.values().filter(|g| !g.config.providers.is_empty()).map(|g| g.id).collect();
         self.single_instance_resources =
             self.resources.values().filter(|r| r.has_characteristic(characteristics::SINGLE)).map(|r| r.id).collect();
+    }
+
+    /// Whether this state has the same objects as `earlier`, and nothing that `rebuild_derived_data` writes was replaced.
+    pub(in crate::state) fn has_derived_data_of(&self, earlier: &ClusterState) -> bool {
+        fn all_kept<K: Ord, V>(old: &SharedMap<K, V>, new: &SharedMap<K, V>, is_kept: fn(&V, &V) -> bool) -> bool {
+            old.diff(new).into_iter().all(|pair| matches!(pair, (Some(old), Some(new)) if is_kept(old, new)))
+        }
+        Arc::ptr_eq(&self.config, &earlier.config)
+            && self.types == earlier.types
+            && all_kept(&earlier.nodes, &self.nodes, |old, new| old.id == new.id && old.config == new.config)
+            && all_kept(&earlier.groups, &self.groups, |old, new| {
+                old.id == new.id && Arc::ptr_eq(&old.config, &new.config)
+            })
+            && all_kept(&earlier.resources, &self.resources, |old, new| {
+                old.id == new.id
+                    && Arc::ptr_eq(&old.config, &new.config)
+                    && old.is_storage == new.is_storage
+                    && old.spec == new.spec
+            })
+            && self.group_names == earlier.group_names
+            && self.resource_names == earlier.resource_names
+            && self.dependent_groups == earlier.dependent_groups
+            && self.single_instance_resources == earlier.single_instance_resources
     }
 
     pub(in crate::state) fn reload_group_config(&mut self, id: Guid) {

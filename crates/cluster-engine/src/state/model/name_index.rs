@@ -28,6 +28,11 @@ impl NameIndex {
         }
     }
 
+    /// Same result as `self == other`, provided that the two `earlier` indexes are equal.
+    pub(in crate::state) fn eq_since(&self, other: &NameIndex, earlier: [&NameIndex; 2]) -> bool {
+        self.0.eq_since(&other.0, earlier.map(|index| &index.0))
+    }
+
     /// The ids of all objects with this name, sorted.
     pub(in crate::state) fn lookup(&self, name: &str) -> impl Iterator<Item = Guid> + '_ {
         self.0.get(names::fold(name).as_str()).into_iter().flatten().copied()
