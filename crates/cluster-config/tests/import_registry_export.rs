@@ -28,6 +28,17 @@ fn assert_usable(imported: &Imported) {
 }
 
 #[test]
+fn an_empty_group_set_loses_its_dependency_on_itself() {
+    let id = "22222222-2222-4222-8222-222222222222";
+    let utf16: Vec<String> = id.bytes().chain([0, 0]).map(|byte| format!("{byte:02x},00")).collect();
+    let key = "HKEY_LOCAL_MACHINE\\Cluster";
+    let values = format!("\"Name\"=\"A\"\n\"ProviderGroups\"=hex(7):{}\n", utf16.join(","));
+    let imported = import(&[&format!("{HEADER}[{key}]\n\n[{key}\\GroupSets\\{id}]\n{values}")], false);
+    assert_usable(&imported);
+    assert!(imported.findings.to_string().contains("circular dependency"), "{}", imported.findings);
+}
+
+#[test]
 fn a_registry_export_becomes_a_cluster() {
     let imported = import(&[RETAIL], false);
     expect_file!["documents/retail.toml"].assert_eq(&imported.document.to_text(Format::Toml));

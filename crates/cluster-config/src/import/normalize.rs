@@ -207,7 +207,8 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
         for group in &groups {
             edges.entry(group.clone()).or_default().insert(set_vertex(&set.name));
         }
-        edges.entry(fold(&set.name)).or_default().extend(groups);
+        // The direct edge finds the cycles of a set that has no groups.
+        edges.entry(fold(&set.name)).or_default().extend(groups.into_iter().chain([set_vertex(&set.name)]));
     }
     let reaches = |edges: &BTreeMap<String, BTreeSet<String>>, from: &str, to: &str| {
         let (mut visited, mut stack) = (BTreeSet::new(), vec![from.to_owned()]);
