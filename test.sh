@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
-# Installs the system packages that the tests need, then runs `cargo xtask ci` with the same arguments (docs/testing.md).
+# Runs `cargo xtask ci` with the same arguments (docs/testing.md). With --full or --long it first installs the tools that
+# the system tests need, including system packages if it is run as root on Debian.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
+
+if [[ " $* " != *" --full "* && " $* " != *" --long "* ]]; then
+    exec cargo xtask ci "$@"
+fi
 
 packages=(
     build-essential clang gdb pkg-config                                     # resource types in C and C++
     wine wine64 gcc-mingw-w64-x86-64 g++-mingw-w64-x86-64 mingw-w64-x86-64-dev lld # Windows resource DLLs
-    iproute2 nftables tcpdump iputils-arping curl openssl procps             # nodes in network namespaces
+    iproute2 nftables tcpdump iputils-arping curl openssl procps python3     # nodes in network namespaces
     samba smbclient samba-testsuite chromium                                 # File Server, foreign clients, the dashboard
     postgresql                                                               # examples/postgresql
 )

@@ -28,7 +28,7 @@ jobs:
             sed -E "s|\]\(([^):]+)\)|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/\1)|g" >target/dist/notes.md
           test -s target/dist/notes.md
       - run: apt-get update -qq && apt-get install -qq --no-install-recommends mmdebstrap
-      - run: ./test.sh dist publish clone
+      - run: ./test.sh --full dist publish clone
       - uses: actions/upload-artifact@v4
         with:
           name: packages

@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
-      - run: ./test.sh book
+      - run: ./test.sh --full book
       # Once more, with pictures of this very commit.
       - run: cargo xtask book
       - uses: actions/upload-pages-artifact@v3

@@ -13,39 +13,12 @@ use crate::support::{compile_library, misbehave_library, workspace_root};
 /// The library of `examples/hello-resource`; cargo says where it is.
 fn hello_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| build_library("hello-resource"))
+    BUILT.get_or_init(|| c_fixtures::dependency_library("hello_resource"))
 }
 
 fn rule_breaking_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| compile_library("cluster-svc/tests/fixtures/rule_breaking_library.c"))
-}
-
-/// Builds the library of a package.
-fn build_library(package: &str) -> PathBuf {
-    // `cargo xtask ci` has built everything together. For one package alone cargo would choose other features, and compile it twice.
-    if let Some(folder) = std::env::var_os("WOLFDEN_BUILT") {
-        return Path::new(&folder).join(format!(
-            "lib{}.{}",
-            package.replace('-', "_"),
-            std::env::consts::DLL_EXTENSION
-        ));
-    }
-    let output = Command::new(env!("CARGO"))
-        .current_dir(workspace_root())
-        .args(["build", "--message-format=json", "-p", package])
-        // The profile of this test: nothing is compiled a second time.
-        .args(if cfg!(debug_assertions) { &[][..] } else { &["--release"] })
-        .output()
-        .expect("cargo runs this test");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let messages = String::from_utf8(output.stdout).expect("JSON is text");
-    let files = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let files = files.flat_map(|message| message["filenames"].as_array().cloned().unwrap_or_default());
-    let mut files = files.filter_map(|file| file.as_str().map(PathBuf::from));
-    let is_library =
-        |file: &PathBuf| file.extension().is_some_and(|extension| extension == std::env::consts::DLL_EXTENSION);
-    files.rfind(is_library).expect("cargo names the library")
 }
 
 fn run_cluster(arguments: &[&str]) -> Output {

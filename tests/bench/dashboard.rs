@@ -46,8 +46,8 @@ pub(crate) const ROWS: &[Benchmark] = &[
 ];
 
 fn measure(test_dir: &TestDir, script: &str, variables: &[(&str, &str)], name: &str) -> Measurement {
-    if let Some(tool) = browser::missing_tool() {
-        bail!("missing: {tool}");
+    if let Some(reason) = test_requirements::unmet!(chromium, dashboard) {
+        bail!(reason);
     }
     let (output, prefix) = (browser::run(test_dir, script, variables), format!("measured {name} "));
     let value = output.lines().find_map(|line| line.strip_prefix(&prefix)?.parse().ok());

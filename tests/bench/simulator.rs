@@ -59,6 +59,13 @@ pub(crate) const ROWS: &[Benchmark] = &[
         target: Target::AtLeast(1_000.0),
     },
     Benchmark {
+        name: "random storms per second of CPU, all checks on",
+        unit: "storms/s",
+        measure: storms_per_cpu_second,
+        baselines: &[],
+        target: Target::AtLeast(30.0),
+    },
+    Benchmark {
         name: "speed of a study on two cores, against one",
         unit: "times",
         measure: study_speedup,
@@ -76,8 +83,7 @@ pub(crate) const ROWS: &[Benchmark] = &[
 
 /// By wall time, with the calibration and the search for the limits.
 fn arbitration_runs_per_minute(scale: Scale) -> Measurement {
-    let library =
-        artifacts::library("libarbitration_algorithms.so", "libarbitration_algorithms.d", "arbitration-algorithms");
+    let library = artifacts::built("libarbitration_algorithms.so");
     let (seeds, dir): (u32, _) = (scale.pick(10_000, 500), tempfile::tempdir()?);
     let mut command = Command::new(artifacts::cluster());
     command.args(["arbitration", "test", "--type", "Built-in Disk", "--seeds", &seeds.to_string()]).arg(library);
@@ -89,13 +95,14 @@ fn arbitration_runs_per_minute(scale: Scale) -> Measurement {
 
 /// CPU ms to start all resources and then fail one node.
 pub(crate) fn simulate_failover(nodes: u32, resources: u32) -> Measurement {
-    let mut command = Command::new(artifacts::large_cluster_example());
+    let mut command = Command::new(artifacts::built("examples/large_cluster"));
     cpu_ms(command.args([nodes.to_string(), resources.to_string()])).map(|(cpu, _)| cpu)
 }
 
 fn peak_memory_mb(nodes: u32, resources: u32) -> Measurement {
-    let (_, text) =
-        cpu_ms(Command::new(artifacts::large_cluster_example()).args([nodes.to_string(), resources.to_string()]))?;
+    let (_, text) = cpu_ms(
+        Command::new(artifacts::built("examples/large_cluster")).args([nodes.to_string(), resources.to_string()]),
+    )?;
     let kib = text.rsplit(", ").next().and_then(|last| last.split(' ').next()?.parse::<f64>().ok());
     kib.map(|kib| kib * 1024.0 / 1e6).with_context(|| format!("no memory in {text}"))
 }
@@ -132,6 +139,13 @@ fn study_speedup(scale: Scale) -> Measurement {
         Ok(started.elapsed().as_secs_f64())
     };
     Ok(seconds("1")? / seconds("2")?)
+}
+
+fn storms_per_cpu_second(scale: Scale) -> Measurement {
+    let count: u32 = scale.pick(100, 5);
+    let (used_ms, _) =
+        cpu_ms(Command::new(artifacts::cluster()).args(["sim", "--seed", "0", "--count", &count.to_string()]))?;
+    Ok(f64::from(count) * 1_000.0 / used_ms)
 }
 
 fn storm_speed(_: Scale) -> Measurement {

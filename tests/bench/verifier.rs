@@ -19,7 +19,7 @@ pub(crate) const ROWS: &[Benchmark] = &[Benchmark {
 }];
 
 fn whole_run(scale: Scale) -> Measurement {
-    let (test_dir, _) = (TestDir::new(), artifacts::cluster_api_dir());
+    let test_dir = TestDir::new();
     let library =
         artifacts::c_library_with(&artifacts::root().join("tests/fixtures/spool.c"), test_dir.path(), &["-g"]);
     let mut command = Command::new(artifacts::cluster());

@@ -111,7 +111,7 @@ impl ClusapiClient {
     /// If there is no C compiler, or compilation fails.
     #[must_use]
     pub(crate) fn compile(folder: &Path) -> PathBuf {
-        let lib_dir = artifacts::cluster_api_dir();
+        let lib_dir = artifacts::build_dir();
         let lib_dir = lib_dir.display();
         let source = artifacts::root().join("tests/fixtures/chaos/registry_client.c");
         artifacts::c_program(&source, folder, &[&format!("-L{lib_dir}"), "-lclusapi"])
@@ -153,7 +153,7 @@ impl ClientProcess {
         let mut command = Command::new(path);
         command
             .arg(address)
-            .env("LD_LIBRARY_PATH", artifacts::cluster_api_dir())
+            .env("LD_LIBRARY_PATH", artifacts::build_dir())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped());
         let mut child = command.spawn().unwrap_or_else(|error| panic!("{}: {error}", path.display()));

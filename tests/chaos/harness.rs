@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use cluster_sim::rng::Rng;
+use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::{self, Process};
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool};
 
 use crate::exclusivity::ExclusivityProbes;
 use crate::preload_shim::Shim;
@@ -34,7 +34,7 @@ pub(crate) struct ChaosHarness {
     pub(crate) probes: ExclusivityProbes,
     /// The library preloaded into the nodes' processes.
     pub(crate) shim: Shim,
-    disks: Option<Disks>,
+    disks: Disks,
     test_dir: TestDir,
     folder: PathBuf,
 }
@@ -52,9 +52,7 @@ impl ChaosHarness {
         let nodes: Vec<String> = (1..=nodes).map(|number| format!("n{number}")).collect();
         let folders: Vec<PathBuf> = nodes.iter().map(|node| lab.join(node)).collect();
         folders.iter().for_each(|folder| std::fs::create_dir_all(folder).expect("the folder can be created"));
-        let disks = Disks::mount(&folders)
-            .map_err(|reason| skip_missing_tool(&format!("chaos without full disks: {reason:#}")))
-            .ok();
+        let disks = Disks::mount(&folders).expect("the disks can be mounted");
         let shim = Shim::compile(&folder.join("shim"), &lab, &nodes);
         ChaosHarness { nodes, probes: ExclusivityProbes::compile(&folder), shim, disks, test_dir, folder }
     }
@@ -71,7 +69,7 @@ impl ChaosHarness {
     /// When it does not become ready.
     #[must_use]
     pub(crate) fn start(&self) -> Lab {
-        let mut args: Vec<String> = self.disks.iter().flat_map(Disks::nsenter_args).collect();
+        let mut args = self.disks.nsenter_args().to_vec();
         args.push(env!("CARGO_BIN_EXE_fast-recovery-lab").to_owned());
         args.extend([self.folder.join("lab").display().to_string(), self.nodes.len().to_string()]);
         args.extend([RECOVER_MS.to_string(), "sh".into(), "-c".into(), SERVICE_SCRIPT.into(), "sh".into()]);
@@ -88,7 +86,7 @@ impl ChaosHarness {
     #[must_use]
     pub(crate) fn node_dir(&self, node: &str) -> PathBuf {
         let folder = self.folder.join("lab").join(node);
-        self.disks.as_ref().map_or(folder.clone(), |disks| disks.host_path(&folder))
+        self.disks.host_path(&folder)
     }
 
     /// For diagnostics: each service's thread backtraces and disk usage.
@@ -108,19 +106,13 @@ impl ChaosHarness {
         processes::all().iter().filter(|process| is_service(process)).map(dump).collect::<Vec<_>>().join("\n")
     }
 
-    /// Whether disks can be filled.
-    #[must_use]
-    pub(crate) fn has_disks(&self) -> bool {
-        self.disks.is_some()
-    }
-
     /// Fills a node's disk, or frees it again.
     pub(crate) fn set_disk_full(&self, node: &str, is_full: bool) {
         let folder = self.folder.join("lab").join(node);
-        match &self.disks {
-            Some(disks) if is_full => disks.fill(&folder),
-            Some(disks) => disks.free_space(&folder),
-            None => {}
+        if is_full {
+            self.disks.fill(&folder);
+        } else {
+            self.disks.free_space(&folder);
         }
     }
 

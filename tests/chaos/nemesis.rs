@@ -138,8 +138,7 @@ impl<'a> Nemesis<'a> {
         faults: &[Fault],
         rng: Rng,
     ) -> Nemesis<'a> {
-        let mut faults = faults.to_vec();
-        faults.retain(|fault| *fault != Fault::FullDisk || harness.has_disks());
+        let faults = faults.to_vec();
         let (events, fault_counts) = (Vec::new(), BTreeMap::new());
         Nemesis { harness, shared, rng, faults, lab: Some(lab), events, fault_counts, slowest_recovery: Duration::ZERO }
     }

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Result, anyhow};
 use cluster_sim::rng::Rng;
 use serde_json::json;
+use test_requirements::requires;
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::{groups, report_metric};
 
@@ -103,6 +104,7 @@ fn enabled_faults() -> Vec<Fault> {
     names.split([' ', ',']).filter(|name| !name.is_empty()).map(find).collect()
 }
 
+#[requires(namespaces)]
 #[test]
 fn history_is_linearizable_and_resources_exclusive_under_faults() {
     let seconds = env_number("WOLFDEN_CHAOS_SECONDS").unwrap_or(DEFAULT_SECONDS);
@@ -222,6 +224,7 @@ const SYNC_EXEMPT: [&str; 4] = ["/store.flushed", "/journal.synced", "addresses/
 /// How long clients write while syncs are faked.
 const FAKE_SYNC_DURATION: Duration = Duration::from_secs(2);
 
+#[requires(namespaces)]
 #[test]
 fn nodes_sync_their_files_and_faked_syncs_are_detected() {
     let mut rng = Rng::new(1);

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Runs `cargo demo` in a clone of HEAD, on a new Debian with only this machine's rustup and Node.js. `cargo xtask ci clone`
-# runs it. With --tests, `./test.sh` follows.
+# Runs the README's two commands in a clone of HEAD, as an ordinary user of a new Debian that has only this machine's
+# rustup and Node.js, and prints how long they take. `cargo xtask ci clone` runs it.
 #
 # No Rust program links without a C compiler. So the first `cargo demo` must name the command that installs one, and after
-# that command the second must end in a running cluster with its dashboard.
+# that command the second must start a cluster that fails a role over.
 set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 system=$("$here/new-debian.sh")
 folder=$(mktemp -d)
 trap 'rm -rf --one-file-system "$folder"' EXIT
 
-git clone --quiet "$here/../.." "$folder/root/wolfden"
+git clone --quiet "$here/../.." "$folder/home/user/wolfden"
 # The programs alone, without the crates and packages that they have downloaded.
 mkdir -p "$folder"/opt/rust/{bin,lib}
 cp -L "$(command -v rustup)" "$(command -v node)" "$folder/opt/rust/bin"
@@ -18,18 +18,32 @@ for tool in cargo cargo-clippy cargo-fmt rustc rustdoc rustfmt; do ln -s rustup 
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." "$folder/opt/rust/lib/npm"
 ln -s ../lib/npm/bin/npm-cli.js "$folder/opt/rust/bin/npm"
 
+toolchain=$(rustc --print sysroot)
+mkdir -p "$folder/home/user/.rustup/toolchains"
+cp -r "$toolchain" "$folder/home/user/.rustup/toolchains"
+
+cat >"$folder/home/user/readme-commands.sh" <<'SCRIPT'
+cargo demo --port 0 >~/demo.log &
+until grep -qs Ctrl-C ~/demo.log; do kill -0 $! && sleep 1 || exit 1; done
+echo "figure: cargo demo printed its link after $SECONDS s"
+kill $! && wait $!
+PATH=$PWD/target/debug:$PATH tests/release/first-session.sh failover
+SECONDS=0
+./test.sh
+echo "figure: ./test.sh took $SECONDS s"
+SCRIPT
+
 # shellcheck disable=SC2016
-"$here/enter-root.sh" "$system" "$folder" "$(rustup show home):/root/.rustup" /etc/ssl:/etc/ssl -- bash -euc '
-    cd /root/wolfden
-    if cargo demo 2>/tmp/advice; then exit 1; fi
+"$here/enter-root.sh" "$system" "$folder" /etc/ssl:/etc/ssl -- bash -euc '
+    useradd user
+    chown -R user:user /home/user
+    as_user() { HOME=/home/user USER=user setpriv --reuid user --regid user --init-groups "$@"; }
+    cd /home/user/wolfden
+    as_user rustup default "$0"
+
+    if as_user cargo demo 2>/tmp/advice; then exit 1; fi
     grep -F "apt-get install build-essential" /tmp/advice || { cat /tmp/advice && exit 1; }
     apt-get update -qq
     apt-get install -qq --no-install-recommends build-essential >/dev/null
-
-    cargo demo --port 0 >/tmp/demo.log &
-    until grep -qs Ctrl-C /tmp/demo.log; do kill -0 $! && sleep 1 || exit 1; done
-    echo "figure: from a clean clone to the demo in $SECONDS s"
-    kill $! && wait $!
-    PATH=$PWD/target/debug:$PATH tests/release/first-session.sh
-    [[ $0 != --tests ]] || ./test.sh' "${1:-bash}"
+    as_user bash -eu ../readme-commands.sh' "${toolchain##*/}"
 echo "A clone works on a new Debian."

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What a new user does with an installed Wolfden: the demo, and then the named parts against it.
 #
-#     first-session.sh [--within SECONDS] [c] [verifier] [powershell]
+#     first-session.sh [--within SECONDS] [failover] [c] [verifier] [powershell]
 #
 # --within limits the time until the demo is ready and has served its dashboard. `verifier` checks the library of `c`.
 # `powershell` takes pwsh from /opt/pwsh (pwsh-folder.sh).
@@ -39,6 +39,13 @@ start_demo() {
     elapsed_ms=$(((${EPOCHREALTIME/[.,]/} - started_us) / 1000))
     echo "figure: the demo had its dashboard, and Web online, after $elapsed_ms ms"
     [[ -z $limit_s ]] || ((elapsed_ms <= limit_s * 1000))
+}
+
+try_failover() {
+    cluster group move Web n2 --wait
+    cluster lab kill n2
+    eventually is_online_on Web 'n[13]'
+    cluster lab start n2
 }
 
 # The type fails over in virtual time, and then in the demo. Its Online writes a file, which shows that it has run.

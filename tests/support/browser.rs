@@ -1,7 +1,6 @@
 //! Runs the scripts of `web-ui/e2e`, which drive the dashboard in Chromium.
 
 use std::io::Read;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -10,28 +9,6 @@ use crate::test_dir::TestDir;
 
 /// How long all steps may take together.
 const TIMEOUT: Duration = Duration::from_secs(1500);
-/// Usual browser locations; the variable CHROMIUM takes precedence.
-const BROWSERS: [&str; 5] = [
-    "/usr/bin/chromium",
-    "/usr/bin/chromium-browser",
-    "/usr/bin/google-chrome",
-    "/usr/bin/google-chrome-stable",
-    "/snap/bin/chromium",
-];
-
-/// The first prerequisite that this machine lacks.
-#[must_use]
-pub fn missing_tool() -> Option<&'static str> {
-    let is_configured = std::env::var_os("CHROMIUM").is_some_and(|path| Path::new(&path).exists());
-    let web = artifacts::root().join("web-ui");
-    if !is_configured && !BROWSERS.iter().any(|path| Path::new(path).exists()) {
-        Some("chromium")
-    } else if !web.join("dist/index.html").exists() || !web.join("node_modules/playwright-core").exists() {
-        Some("the dashboard (cargo xtask web)")
-    } else {
-        None
-    }
-}
 
 /// Runs a script of `web-ui/e2e` and returns its output.
 ///

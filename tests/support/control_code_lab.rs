@@ -72,7 +72,7 @@ impl ControlCodeLab {
     pub fn send(&self, resource: &str, lines: &[String]) -> BTreeMap<(String, u32), u32> {
         let mut child = Command::new(&self.sender)
             .args([resource, &self.type_name, "G", "n1"])
-            .env("LD_LIBRARY_PATH", artifacts::cluster_api_dir())
+            .env("LD_LIBRARY_PATH", artifacts::build_dir())
             .env("CLUSTER_ENDPOINT", self.lab.url())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -148,7 +148,7 @@ fn compile_sender(test_dir: &TestDir) -> PathBuf {
         .arg(artifacts::root().join("tests/fixtures/control_codes/clusapi_sender.c"))
         .arg("-o")
         .arg(&program)
-        .arg(format!("-L{}", artifacts::cluster_api_dir().display()))
+        .arg(format!("-L{}", artifacts::build_dir().display()))
         .arg("-lclusapi")
         .output()
         .expect("a C compiler named cc; install gcc or clang");

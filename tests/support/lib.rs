@@ -40,16 +40,6 @@ pub fn eventually(describe: impl FnOnce() -> String, mut condition: impl FnMut()
     }
 }
 
-/// Reports that a test was skipped because a tool is missing. In CI that is a failure.
-///
-/// # Panics
-/// When the variable CI is set.
-pub fn skip_missing_tool(tool: &str) {
-    use std::io::Write as _;
-    let _ = writeln!(std::io::stdout(), "\nMISSING: {tool}");
-    assert!(std::env::var_os("CI").is_none_or(|value| value.is_empty()), "MISSING: {tool}, which CI must have");
-}
-
 /// How often the verifier runs on each correct type, each time with another seed: `WOLFDEN_VERIFIER_RUNS`, or once.
 #[must_use]
 pub fn verifier_runs() -> u32 {

@@ -12,34 +12,23 @@ const NOBODY: &str = "65534";
 
 /// The user `nobody`, as whom a test runs commands.
 pub struct OtherUser {
-    /// The command prefix that switches to that user.
-    command_prefix: Vec<&'static str>,
     /// The folder with the programs that the user may run.
     bin: PathBuf,
 }
 
 impl OtherUser {
-    /// Gives the user `nobody` access to the test directory, the `cluster` command and `libclusapi`. `None` if this
-    /// process cannot switch users.
+    /// Gives the user `nobody` access to the test directory, the `cluster` command and `libclusapi`. Requires root.
     ///
     /// # Panics
     /// When the programs cannot be copied.
     #[must_use]
-    pub fn new(test_dir: &TestDir) -> Option<OtherUser> {
-        let as_root = vec!["setpriv", "--reuid", NOBODY, "--regid", NOBODY, "--clear-groups"];
-        let with_sudo = [vec!["sudo", "--non-interactive"], as_root.clone()].concat();
-        let is_possible = |command_prefix: &&Vec<&'static str>| {
-            let mut command = Command::new(command_prefix[0]);
-            command.args(&command_prefix[1..]).args(["id", "-u"]).stdin(Stdio::null());
-            command.output().is_ok_and(|output| output.stdout.trim_ascii() == NOBODY.as_bytes())
-        };
-        let command_prefix = [&as_root, &with_sudo].into_iter().find(is_possible)?.clone();
+    pub fn new(test_dir: &TestDir) -> OtherUser {
         // Open the test directory, so that only the cluster's own permissions keep others out.
         make_world_readable(test_dir.path());
         let bin = test_dir.path().join("bin");
         std::fs::create_dir(&bin).expect("a folder for the programs");
         make_world_readable(&bin);
-        let clusapi = artifacts::library("libclusapi.so", "libclusapi.d", "clusapi");
+        let clusapi = artifacts::built("libclusapi.so");
         for program in [artifacts::cluster(), clusapi] {
             let copy = bin.join(program.file_name().expect("the path has a file name"));
             if std::fs::hard_link(&program, &copy).is_err() {
@@ -47,7 +36,7 @@ impl OtherUser {
             }
             make_world_readable(&copy);
         }
-        Some(OtherUser { command_prefix, bin })
+        OtherUser { bin }
     }
 
     /// Where the programs are.
@@ -68,8 +57,9 @@ impl OtherUser {
     /// The command that [`OtherUser::run`] runs.
     #[must_use]
     pub fn command(&self, script: &str, variables: &[(&str, &str)]) -> Command {
-        let mut command = Command::new(self.command_prefix[0]);
-        command.args(&self.command_prefix[1..]).args(["env", "-i", "HOME=/nonexistent", "PATH=/usr/bin:/bin"]);
+        let mut command = Command::new("setpriv");
+        command.args(["--reuid", NOBODY, "--regid", NOBODY, "--clear-groups"]);
+        command.args(["env", "-i", "HOME=/nonexistent", "PATH=/usr/bin:/bin"]);
         command.arg(format!("BIN={}", self.bin.display()));
         command.args(variables.iter().map(|(name, value)| format!("{name}={value}")));
         command.args(["sh", "-c", script]).current_dir("/");

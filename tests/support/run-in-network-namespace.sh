@@ -8,4 +8,9 @@ esac
 case "$CARGO_PKG_NAME" in
 cluster-config | cluster-engine | cluster-sim) exec nice -n 19 "$@" ;;
 esac
-exec unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
+if [ "$(id -u)" = 0 ]; then
+    exec unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$@"
+fi
+# An ordinary user needs a user namespace too. Its capabilities are dropped before the test starts.
+exec unshare --map-current-user --keep-caps --net \
+    sh -c 'ip link set lo up && exec setpriv --inh-caps=-all --ambient-caps=-all "$@"' sh "$@"

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixListener};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
@@ -18,6 +19,7 @@ const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub struct TestDir {
     folder: TempDir,
     _lock: UnixListener,
+    _turn: MutexGuard<'static, ()>,
 }
 
 impl TestDir {
@@ -27,6 +29,10 @@ impl TestDir {
     /// When the lock times out or the directory cannot be created.
     #[must_use]
     pub fn new() -> TestDir {
+        // `cargo test` runs tests as threads. They queue here, because a thread that polled the socket would always
+        // lose to the next test that starts.
+        static TURN: Mutex<()> = Mutex::new(());
+        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let name = SocketAddr::from_abstract_name("wolfden-tests-turn").expect("a short name");
         let started_at = Instant::now();
         let lock = loop {
@@ -38,7 +44,7 @@ impl TestDir {
                 Err(error) => panic!("no test lock after {:?}: {error}", started_at.elapsed()),
             }
         };
-        TestDir { folder: tempfile::tempdir().expect("a temporary folder can be created"), _lock: lock }
+        TestDir { folder: tempfile::tempdir().expect("a temporary folder can be created"), _lock: lock, _turn: turn }
     }
 
     #[must_use]

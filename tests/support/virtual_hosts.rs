@@ -10,15 +10,6 @@ use std::time::{Duration, Instant};
 
 use crate::{artifacts, processes};
 
-/// The required programs, each with its Debian package.
-const TOOLS: [(&str, &str); 6] = [
-    ("ip", "iproute2"),
-    ("nsenter", "util-linux"),
-    ("nft", "nftables"),
-    ("tcpdump", "tcpdump"),
-    ("arping", "iputils-arping"),
-    ("curl", "curl"),
-];
 /// A stand-in for `systemctl` that runs and ends the unit's ExecStart command. It never restarts it.
 const SYSTEMCTL: &str = r#"#!/bin/sh
 pid=$(cat /var/lib/wolfden.pid 2>/dev/null)
@@ -54,19 +45,6 @@ pub struct Network {
     /// The switch, with an address of its own: 10.0.0.254.
     pub switch: Machine,
     tools: PathBuf,
-}
-
-/// The first missing prerequisite, if any.
-#[must_use]
-pub fn missing_prerequisite() -> Option<String> {
-    let probe = Command::new("unshare").args(NAMESPACE_FLAGS).arg("true").output();
-    if !probe.is_ok_and(|output| output.status.success()) {
-        return Some("the right to make namespaces: run this as root".to_owned());
-    }
-    let has = |tool: &str| {
-        Command::new("sh").args(["-c", &format!("command -v {tool}")]).output().is_ok_and(|o| o.status.success())
-    };
-    TOOLS.iter().find(|(tool, _)| !has(tool)).map(|(tool, package)| format!("{tool}: install {package}"))
 }
 
 impl Network {

@@ -1,6 +1,6 @@
 //! The Windows build of the system: Wine, the monitor as a Windows program, and test DLLs.
 //!
-//! These tests install nothing and are never skipped: a missing tool fails them, with a hint.
+//! Mark a test that uses this module with `#[requires(wine, mingw)]`.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -35,7 +35,7 @@ fn build() -> PathBuf {
     if let Some(windows_dir) = built.filter(|windows_dir| windows_dir.join("resmon.exe").exists()) {
         return windows_dir;
     }
-    let folder = artifacts::cluster().parent().map(Path::to_owned).unwrap_or_default();
+    let folder = artifacts::build_dir();
     let mut command = artifacts::xtask();
     command.arg("windows").stderr(Stdio::piped());
     if let Some(target) = folder.parent() {

@@ -8,12 +8,13 @@ use std::process::{Command, Output};
 
 use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
 use serde_json::{Value, json};
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::other_user::{OtherUser, make_world_readable};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool};
 
 /// A refused command exits with the Win32 code.
 const DENIED: Option<i32> = Some(ERROR_ACCESS_DENIED as i32);
@@ -89,12 +90,11 @@ fn secrets(test_dir: &TestDir, lab: &Lab) -> Vec<String> {
     vec![secret, lab.token().to_owned()]
 }
 
+#[requires(root)]
 #[test]
 fn other_user_cannot_read_or_use_the_cluster() {
     let test_dir = TestDir::new();
-    let Some(other_user) = OtherUser::new(&test_dir) else {
-        return skip_missing_tool("root or sudo, to be another user");
-    };
+    let other_user = OtherUser::new(&test_dir);
     // Folders that already exist with open permissions are tightened.
     for folder in ["lab", "lab/n1", "lab/n1/run", "lab/shared"] {
         fs::create_dir(test_dir.path().join(folder)).expect("the folder can be created");
@@ -191,12 +191,11 @@ fn other_user_cannot_read_or_use_the_cluster() {
     lab.shutdown();
 }
 
+#[requires(root)]
 #[test]
 fn read_only_token_cannot_write_through_any_interface() {
     let test_dir = TestDir::new();
-    let Some(other_user) = OtherUser::new(&test_dir) else {
-        return skip_missing_tool("root or sudo, to be another user");
-    };
+    let other_user = OtherUser::new(&test_dir);
     let lab = Lab::up(&test_dir, 2);
     compile_client(&other_user);
     let cluster = |args: &[&str]| run_as_owner(&artifacts::cluster(), args, &test_dir);

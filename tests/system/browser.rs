@@ -4,19 +4,18 @@
 use std::process::Stdio;
 
 use serde_json::{Value, json};
-use wolfden_tests::browser::{self, run, wait_with_timeout};
+use test_requirements::requires;
+use wolfden_tests::browser::{run, wait_with_timeout};
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Network};
-use wolfden_tests::{artifacts, eventually, report_metric, skip_missing_tool};
+use wolfden_tests::virtual_hosts::Network;
+use wolfden_tests::{artifacts, eventually, report_metric};
 
 use super::secret_rotation;
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_shows_and_controls_demo() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "dashboard.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
@@ -24,11 +23,9 @@ fn dashboard_shows_and_controls_demo() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_explains_and_repairs_a_degraded_cluster() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let program = artifacts::cluster().display().to_string();
@@ -43,11 +40,9 @@ fn dashboard_explains_and_repairs_a_degraded_cluster() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_has_an_address_for_every_page() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "navigation.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
@@ -55,11 +50,9 @@ fn dashboard_has_an_address_for_every_page() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn roles_are_made_and_changed_with_the_mouse() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 3));
     let programs = artifacts::cluster().parent().expect("a program is in a folder").display().to_string();
@@ -74,11 +67,9 @@ fn roles_are_made_and_changed_with_the_mouse() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn author_finds_why_is_alive_fails_without_a_terminal() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 2));
     let text = run(&test_dir, "author.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
@@ -86,11 +77,9 @@ fn author_finds_why_is_alive_fails_without_a_terminal() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_adds_nodes_and_disks() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = super::growing_lab::up(&test_dir, "--nodes 2");
     let text = run(&test_dir, "growing-lab.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
@@ -98,11 +87,9 @@ fn dashboard_adds_nodes_and_disks() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_forecasts_and_says_whether_it_held() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let text = run(&test_dir, "forecast.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
@@ -111,11 +98,9 @@ fn dashboard_forecasts_and_says_whether_it_held() {
 }
 
 /// `cargo xtask book` runs this test with WOLFDEN_PICTURES, and takes the pictures from that folder.
+#[requires(chromium, dashboard)]
 #[test]
 fn pictures_and_film_of_the_book_are_made() {
-    if !has_browser() {
-        return;
-    }
     let test_dir = TestDir::new();
     let (lab, folder) = match std::env::var("WOLFDEN_PICTURES") {
         // Pictures that are kept show the times of the demo as it is.
@@ -127,30 +112,23 @@ fn pictures_and_film_of_the_book_are_made() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_runs_simulator_without_a_service() {
-    if !has_browser() {
-        return;
-    }
     let text = run(&TestDir::new(), "playground.mjs", &[]);
     assert_all_passed("playground in a browser", &text);
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn quorum_pages_study_validate_and_draw_arbitrations_without_a_service() {
-    if !has_browser() {
-        return;
-    }
     assert_all_passed("quorum pages from static files", &run(&TestDir::new(), "quorum.mjs", &[]));
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
-    if !has_browser() {
-        return;
-    }
-    let library =
-        artifacts::library("libarbitration_algorithms.so", "libarbitration_algorithms.d", "arbitration-algorithms");
+    let library = artifacts::built("libarbitration_algorithms.so");
     let test_dir = TestDir::new();
     let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
     let variables =
@@ -159,20 +137,16 @@ fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
     lab.shutdown();
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn dashboard_renders_partition_of_large_cluster() {
-    if !has_browser() {
-        return;
-    }
     // The script fails on a wrong picture or an error in the page. Its frame rate is for the benchmark.
     let _ = run(&TestDir::new(), "large-cluster.mjs", &[]);
 }
 
+#[requires(chromium, dashboard)]
 #[test]
 fn reports_draw_a_scenario_and_imported_logs() {
-    if !has_browser() {
-        return;
-    }
     let program = artifacts::cluster().display().to_string();
     assert_all_passed(
         "reports in a browser",
@@ -181,14 +155,9 @@ fn reports_draw_a_scenario_and_imported_logs() {
 }
 
 /// The link that `cluster --cluster https://... dashboard` prints, on a computer that is no node.
+#[requires(chromium, dashboard, namespaces, network_tools)]
 #[test]
 fn remote_dashboard_opens_over_https() {
-    if !has_browser() {
-        return;
-    }
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let nodes = secret_rotation::form_cluster(&network, 2);
@@ -218,10 +187,6 @@ fn with_tolerant_heartbeats(lab: Lab) -> Lab {
     lab.wait_until("/nodes", |nodes| all(nodes, |node| node["State"] == "Up"));
     lab.wait_until("/resources", |resources| all(resources, |resource| resource["State"] == "Online"));
     lab
-}
-
-fn has_browser() -> bool {
-    browser::missing_tool().inspect(|tool| skip_missing_tool(tool)).is_none()
 }
 
 /// Reports the script's summary line, and asserts that all steps passed.

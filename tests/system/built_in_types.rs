@@ -5,10 +5,11 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 
 use serde_json::{Value, json};
+use test_requirements::requires;
+use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::web_poller::{free_address, wait_for_response};
-use wolfden_tests::{groups, skip_missing_tool};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -26,11 +27,9 @@ fn fail_over(lab: &Lab, group: &str) {
 }
 
 /// Follows docs/built-in-types.md: a client finds its file again after a failover.
+#[requires(samba)]
 #[test]
 fn file_server_fails_over() {
-    if !["/usr/sbin/smbd", "/usr/bin/smbclient"].iter().all(|program| fs::exists(program).unwrap_or(false)) {
-        return skip_missing_tool("smbd and smbclient (Debian: samba and smbclient), which serve files");
-    }
     let (test_dir, address) = (TestDir::new(), "127.78.9.1");
     let port = free_port(address);
     let lab = Lab::up(&test_dir, 3);

@@ -8,10 +8,11 @@ use std::process::{Child, Command, Stdio};
 use cluster_node::blob::shared_key::AccountKey;
 use cluster_node::blob::{Account, Blob, BlobError};
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, eventually, skip_missing_tool};
+use wolfden_tests::{artifacts, eventually};
 
 const ACCOUNT: &str = "shop";
 const FIRST_LEASE: &str = "11111111-1111-4111-8111-111111111111";
@@ -44,20 +45,15 @@ impl Server {
         server
     }
 
-    /// `None` if it is not installed.
-    fn azurite(test_dir: &TestDir, options: &[&str]) -> Option<Server> {
+    fn azurite(test_dir: &TestDir, options: &[&str]) -> Server {
         let program = artifacts::root().join("tests/azurite/node_modules/azurite/dist/src/blob/main.js");
-        if !program.exists() {
-            skip_missing_tool("Azurite: run `npm ci` in tests/azurite");
-            return None;
-        }
         let key = AccountKey::generate_text();
         let mut command = Command::new("node");
         command.arg(program).args(["--blobHost", "127.0.0.1", "--blobPort", "0", "--inMemoryPersistence", "--silent"]);
         command.arg("--disableTelemetry").args(options).current_dir(test_dir.path());
         let mut server = Server::start(command.env("AZURITE_ACCOUNTS", format!("{ACCOUNT}:{key}")), "listens on ");
         server.key = key;
-        Some(server)
+        server
     }
 
     fn account(&self) -> Account {
@@ -116,12 +112,12 @@ fn check_protocol(server: &Server) {
     assert_eq!(winners, 1, "of writes that are based on one version");
 }
 
+#[requires(azurite)]
 #[test]
 fn azurite_gives_the_client_what_a_witness_needs() {
     let test_dir = TestDir::new();
-    if let Some(server) = Server::azurite(&test_dir, &[]) {
-        check_protocol(&server);
-    }
+    let server = Server::azurite(&test_dir, &[]);
+    check_protocol(&server);
 }
 
 #[test]
@@ -201,16 +197,15 @@ fn lab_has_a_cloud_witness_of_its_own() {
     lab.shutdown();
 }
 
+#[requires(azurite, openssl)]
 #[test]
 fn cluster_votes_in_azurite_over_tls_and_shows_the_key_nowhere() {
     let test_dir = TestDir::new();
     let certify = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout tls.key -out tls.pem \
                    -subj /CN=azurite -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=IP:127.0.0.1";
     let certified = Command::new("sh").args(["-c", certify]).current_dir(test_dir.path()).output().expect("a shell");
-    if !certified.status.success() {
-        return skip_missing_tool("openssl");
-    }
-    let Some(server) = Server::azurite(&test_dir, &["--cert", "tls.pem", "--key", "tls.key"]) else { return };
+    assert!(certified.status.success(), "{certified:?}");
+    let server = Server::azurite(&test_dir, &["--cert", "tls.pem", "--key", "tls.key"]);
     let distrusted = server.account().create_container();
     assert!(
         matches!(&distrusted, Err(BlobError::Unreachable { reason, .. }) if reason.contains("certificate")),

@@ -13,6 +13,7 @@ use cluster_api::codes::win32::{
     ERROR_SUCCESS,
 };
 use serde_json::json;
+use test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::c_call_generator::{self, CallVariant, Function, ReturnKind};
 use wolfden_tests::groups;
@@ -85,7 +86,7 @@ fn compile(compiler: &str, standard: &str, source: &Path, arguments: &[&std::ffi
 /// Runs a C program that links the cluster API, with the lab as its local cluster.
 fn run_against_lab(program: &Path, lab: &Lab, arguments: &[&str]) -> std::process::Output {
     let mut command = Command::new(program);
-    command.args(arguments).env("LD_LIBRARY_PATH", artifacts::cluster_api_dir()).env("CLUSTER_ENDPOINT", lab.url());
+    command.args(arguments).env("LD_LIBRARY_PATH", artifacts::build_dir()).env("CLUSTER_ENDPOINT", lab.url());
     command.stdin(Stdio::null()).output().unwrap_or_else(|error| panic!("{}: {error}", program.display()))
 }
 
@@ -200,7 +201,7 @@ fn every_function_handles_valid_null_invalid_and_short_arguments() {
     assert_eq!(functions.len(), 405);
     let (source, program) = (test_dir.path().join("calls.c"), test_dir.path().join("calls"));
     std::fs::write(&source, c_call_generator::generate_program(&functions)).expect("the file can be written");
-    let libraries = artifacts::cluster_api_dir();
+    let libraries = artifacts::build_dir();
     let search = format!("-L{}", libraries.display());
     let args = ["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lresutils".as_ref(), "-lclusapi".as_ref()];
     compile("cc", "c11", &source, &args);
@@ -235,6 +236,7 @@ fn every_function_handles_valid_null_invalid_and_short_arguments() {
     lab.shutdown();
 }
 
+#[requires(cpp, clang, mingw)]
 #[test]
 fn header_signatures_match_reference() {
     let test_dir = TestDir::new();
@@ -316,7 +318,7 @@ fn example_client_lists_and_controls_cluster() {
     let test_dir = TestDir::new();
     let program = test_dir.path().join("client");
     let source = artifacts::root().join("examples/clusapi-client/client.c");
-    let search = format!("-L{}", artifacts::cluster_api_dir().display());
+    let search = format!("-L{}", artifacts::build_dir().display());
     compile("cc", "c11", &source, &["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lclusapi".as_ref()]);
     let lab = Lab::up(&test_dir, 2);
     lab.wait_for_nodes(&["n1", "n2"], "Up");
@@ -332,7 +334,7 @@ fn example_client_lists_and_controls_cluster() {
     lab.request_ok("POST", "/resources", body);
     let mut watcher = Command::new(&program)
         .args(["watch", "300"])
-        .env("LD_LIBRARY_PATH", artifacts::cluster_api_dir())
+        .env("LD_LIBRARY_PATH", artifacts::build_dir())
         .env("CLUSTER_ENDPOINT", lab.url())
         .stdout(Stdio::piped())
         .spawn()
@@ -368,7 +370,7 @@ fn library_linked_with_clusapi_and_resutils_runs_in_monitor() {
     let test_dir = TestDir::new();
     let source = artifacts::root().join("tests/fixtures/cluster_api/library_linked_with_clusapi.c");
     let library = test_dir.path().join("liblinked.so");
-    let search = format!("-L{}", artifacts::cluster_api_dir().display());
+    let search = format!("-L{}", artifacts::build_dir().display());
     let args = ["-shared", "-fPIC", search.as_str(), "-lresutils", "-lclusapi", "-o"].map(std::ffi::OsStr::new);
     // The linker needs libraries after the sources that use them.
     let args = [&args[..3], &[args[5], library.as_os_str()], &args[3..5]].concat();
@@ -417,7 +419,7 @@ fn buffers_enumerations_batches_and_ports_follow_windows_conventions() {
     let test_dir = TestDir::new();
     let program = test_dir.path().join("conventions");
     let source = artifacts::root().join("tests/fixtures/cluster_api/api_conventions.c");
-    let search = format!("-L{}", artifacts::cluster_api_dir().display());
+    let search = format!("-L{}", artifacts::build_dir().display());
     let args = ["-o".as_ref(), program.as_os_str(), search.as_ref(), "-lresutils".as_ref(), "-lclusapi".as_ref()];
     compile("cc", "c11", &source, &args);
     let mut up = Command::new(artifacts::cluster());

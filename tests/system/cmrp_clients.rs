@@ -8,9 +8,10 @@ use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERRO
 use cluster_api::rpc::{RegCommand, RegValue, batch};
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::wide;
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::cmrp_client::{self, Client, Raw, Tampering, Text, start_cmrp_demo};
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool};
 
 /// The tests of smbtorture's suite that must pass: all but the six that it skips by itself.
 const SUITE: [(&str, &str); 9] = [
@@ -71,10 +72,6 @@ const CLUSTER_CHANGE_GROUP_STATE: u32 = 0x1000;
 const CLUSTER_CHANGE_GROUP_STATE_V2: u64 = 0x8;
 const CLUSTER_OBJECT_TYPE_GROUP: u32 = 2;
 
-fn is_installed(program: &str) -> bool {
-    Command::new(program).arg("--version").output().is_ok()
-}
-
 /// Runs smbtorture's clusapi suite and asserts that exactly the tests of `SUITE` pass.
 fn assert_suite_passes(auth_args: &[&str], binding: &str) {
     let output = Command::new("smbtorture")
@@ -100,22 +97,18 @@ fn assert_suite_passes(auth_args: &[&str], binding: &str) {
     );
 }
 
+#[requires(smbtorture)]
 #[test]
 fn smbtorture_suite_passes() {
-    if !is_installed("smbtorture") {
-        return skip_missing_tool("smbtorture (Debian: samba-testsuite), an independent test suite for MS-CMRP");
-    }
     let test_dir = TestDir::new();
     let (lab, address) = start_cmrp_demo(&test_dir, &[NODE_PREFIX_ARG, "--cmrp=127.0.0.1:0", "--cmrp-open"]);
     assert_suite_passes(&["-N", "-U%"], &format!("ncacn_ip_tcp:{}[{}]", address.ip(), address.port()));
     lab.shutdown();
 }
 
+#[requires(smbtorture, samba)]
 #[test]
 fn only_authenticated_sealed_connections_are_accepted() {
-    if !is_installed("smbtorture") || !is_installed("rpcclient") {
-        return skip_missing_tool("smbtorture and rpcclient (Debian: samba-testsuite and smbclient)");
-    }
     let test_dir = TestDir::new();
     let (lab, address) = start_cmrp_demo(&test_dir, &[NODE_PREFIX_ARG, "--cmrp=127.0.0.1:0"]);
     let user = format!("admin%{}", lab.token());
@@ -161,11 +154,9 @@ fn only_authenticated_sealed_connections_are_accepted() {
     lab.shutdown();
 }
 
+#[requires(samba, root)]
 #[test]
 fn rpcclient_connects_through_endpoint_mapper() {
-    if !is_installed("rpcclient") || !rustix::process::geteuid().is_root() {
-        return skip_missing_tool("rpcclient (Debian: smbclient) and root, who may serve port 135");
-    }
     let test_dir = TestDir::new();
     // A separate loopback address, in case something else listens on port 135.
     let (lab, _) = start_cmrp_demo(&test_dir, &["--cmrp=127.135.0.1:0", "--cmrp-mapper=127.135.0.1:135"]);

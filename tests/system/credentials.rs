@@ -8,12 +8,13 @@ use std::time::Duration;
 
 use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
 use serde_json::Value;
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::other_user::OtherUser;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
-use wolfden_tests::{artifacts, skip_missing_tool};
+use wolfden_tests::virtual_hosts::{Machine, Network};
 
 use crate::secret_rotation::form_cluster;
 
@@ -82,12 +83,11 @@ fn secret_part(token: &str) -> &str {
     token.trim().rsplit('-').next().expect("there is a last part")
 }
 
+#[requires(root, python, curl)]
 #[test]
 fn another_user_gains_nothing_by_relaying_a_lab() {
     let test_dir = TestDir::new();
-    let Some(other_user) = OtherUser::new(&test_dir) else {
-        return skip_missing_tool("root or sudo, to be another user");
-    };
+    let other_user = OtherUser::new(&test_dir);
     let lab = Lab::up(&test_dir, 1);
     let port = lab.url().rsplit(':').next().expect("a port");
     // The lab's port at another loopback address, as `[::1]` is for a client that is given `localhost`.
@@ -96,7 +96,7 @@ fn another_user_gains_nothing_by_relaying_a_lab() {
     let through_relay =
         |script: &str| run_as_owner(&test_dir, &format!("export CLUSTER_ENDPOINT=http://127.0.0.2:{port}; {script}"));
 
-    let library = artifacts::library("libclusapi.so", "libclusapi.d", "clusapi");
+    let library = artifacts::built("libclusapi.so");
     let folder = library.parent().expect("the path has a parent").display().to_string();
     let source = artifacts::root().join("examples/clusapi-client/client.c");
     let args = [&format!("-L{folder}"), "-lclusapi", &format!("-Wl,-rpath,{folder}")];
@@ -151,6 +151,7 @@ fn another_user_gains_nothing_by_relaying_a_lab() {
     lab.shutdown();
 }
 
+#[requires(curl, openssl)]
 #[test]
 fn nodes_of_a_lab_talk_over_tls() {
     let test_dir = TestDir::new();
@@ -177,11 +178,9 @@ fn import_does_not_revive_a_revoked_token() {
     lab.shutdown();
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn credentials_of_machines_cannot_be_stolen_or_outlive_a_rotation() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 3);

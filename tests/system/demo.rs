@@ -4,6 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually};
@@ -105,6 +106,7 @@ fn second_demo_leaves_the_port_of_a_role_that_is_away_to_the_first() {
     second.shutdown();
 }
 
+#[requires(curl)]
 #[test]
 fn banner_has_one_link_and_open_passes_another_in_a_private_file() {
     let test_dir = TestDir::new();

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
-use wolfden_tests::{artifacts, skip_missing_tool};
+use wolfden_tests::virtual_hosts::{Machine, Network};
 
 use crate::secret_rotation::are_up;
 use crate::several_machines::commands_of;
@@ -35,27 +36,23 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Machines on which nothing is set up. `None` if namespaces cannot be made.
-    fn boot(count: u8) -> Option<Cluster> {
-        if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-            skip_missing_tool(&prerequisite);
-            return None;
-        }
+    /// Machines on which nothing is set up.
+    fn boot(count: u8) -> Cluster {
         let test_dir = TestDir::new();
         let network = Network::new(test_dir.path());
-        Some(Cluster { machines: (1..=count).map(|number| network.boot(number)).collect(), network, test_dir })
+        Cluster { machines: (1..=count).map(|number| network.boot(number)).collect(), network, test_dir }
     }
 
     /// The cluster of the page.
-    fn start() -> Option<Cluster> {
-        let cluster = Cluster::boot(3)?;
+    fn start() -> Cluster {
+        let cluster = Cluster::boot(3);
         cluster.form("--cluster-address 10.0.0.100/24", |number| format!("--listen 10.0.0.{number}"));
         cluster.machines[0].run_ok(
             "cluster properties SameSubnetThreshold=8\ncluster group create App\n\
              cluster resource create Sleeper --group App --type 'Generic Application' --param 'CommandLine=sleep 100000'\n\
              cluster group online App --wait 240",
         );
-        Some(cluster)
+        cluster
     }
 
     /// Forms a cluster of all machines, each with the options that `listen` gives for its number.
@@ -194,9 +191,10 @@ fn every_command_of_the_page_is_in_a_tested_section() {
     assert_eq!(with_commands.map(|(title, _)| title.as_str()).collect::<Vec<_>>(), SECTIONS);
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn cluster_answers_at_its_own_address_wherever_that_is() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     cluster.wait_for_answer("10.0.0.100", "n1");
     cluster.run_section("Reach the cluster", |_, _, _| {});
     // Unlike `cluster`, curl checks that the certificate is for this address.
@@ -214,9 +212,10 @@ fn cluster_answers_at_its_own_address_wherever_that_is() {
     cluster.wait_for_answer("10.0.0.100", "n");
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn one_command_stops_all_services_and_one_starts_them() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     cluster.run_section("Stop and start the cluster", |cluster, _, line| {
         if line.starts_with("cluster start") {
             cluster.wait_until_stopped();
@@ -235,9 +234,10 @@ fn one_command_stops_all_services_and_one_starts_them() {
 }
 
 /// The only voter commits the stop by itself, and ends at once.
+#[requires(namespaces, network_tools)]
 #[test]
 fn stop_reaches_a_node_without_a_vote_even_if_the_last_messages_are_lost() {
-    let Some(cluster) = Cluster::boot(2) else { return };
+    let cluster = Cluster::boot(2);
     cluster.form("", |number| format!("--listen 10.0.0.{number}"));
     let [n1, n2] = &cluster.machines[..] else { panic!("expected two machines") };
     n1.run_ok("cluster node properties n2 NodeWeight=0");
@@ -262,9 +262,10 @@ fn stop_reaches_a_node_without_a_vote_even_if_the_last_messages_are_lost() {
     n2.wait_for_output(LOG, TIMEOUT, |log| log.contains("another node reports that the cluster has stopped"));
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn survivor_forces_quorum_and_the_others_return() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     let refusal = run_failing(&cluster.machines[0], "cluster node start n1 --force-quorum");
     assert!(refusal.contains("has quorum"), "{refusal}");
     // With dynamic quorum, n1 could survive if the two did not fail at the same moment.
@@ -282,9 +283,10 @@ fn survivor_forces_quorum_and_the_others_return() {
 }
 
 /// Two of three nodes would have quorum, were it not prevented. They log what to do then.
+#[requires(namespaces, network_tools)]
 #[test]
 fn prevented_nodes_form_no_cluster_until_the_advice_of_their_log_is_followed() {
-    let Some(cluster) = Cluster::start() else { return };
+    let cluster = Cluster::start();
     let [n1, n2, n3] = &cluster.machines[..] else { panic!("expected three machines") };
     n1.run_ok("cluster stop --wait 240");
     cluster.wait_until_stopped();
@@ -302,9 +304,10 @@ fn prevented_nodes_form_no_cluster_until_the_advice_of_their_log_is_followed() {
     n3.wait_for_output("cluster --consistent node list", TIMEOUT, |list| are_up(list, &["n2", "n3"]));
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn machines_with_new_addresses_find_each_other() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     cluster.readdress("eth0", 0, 2);
     cluster.network.switch.run_ok("ip addr add 10.2.0.254/24 dev br0");
     cluster.run_section("New addresses", |cluster, name, line| {
@@ -323,9 +326,10 @@ fn machines_with_new_addresses_find_each_other() {
     cluster.machines[1].run_ok("cluster start --wait 240");
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn machines_get_new_addresses_on_two_networks() {
-    let Some(cluster) = Cluster::boot(3) else { return };
+    let cluster = Cluster::boot(3);
     cluster.network.add_second_network(&cluster.machines);
     cluster.form("", |number| format!("--listen 10.0.0.{number} --listen 10.1.0.{number}"));
     let n1 = &cluster.machines[0];
@@ -348,9 +352,10 @@ fn machines_get_new_addresses_on_two_networks() {
     n1.wait_for_output("cluster interface list", TIMEOUT, |list| list.matches(" Up").count() == 6);
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn new_machine_replaces_a_dead_one() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     cluster.machines[0].run_ok("cluster group move App n3 --wait 240");
     let old_token = cluster.token();
     cluster.exchange_machine(3);
@@ -359,9 +364,10 @@ fn new_machine_replaces_a_dead_one() {
     assert!(cluster.admits("10.0.0.3", &cluster.token()) && !cluster.admits("10.0.0.3", &old_token));
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn damaged_store_or_identity_is_rebuilt_as_the_error_advises() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     let n2 = &cluster.machines[1];
     n2.run_ok("systemctl stop wolfden; echo ruined >/var/lib/wolfden/node/store/journal");
     let error = run_failing(n2, "cluster node run");
@@ -381,9 +387,10 @@ fn damaged_store_or_identity_is_rebuilt_as_the_error_advises() {
     cluster.assert_recovered();
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn restore_brings_back_the_configuration_and_no_credential() {
-    let Some(mut cluster) = Cluster::start() else { return };
+    let mut cluster = Cluster::start();
     let backups = cluster.test_dir.path().join("backups");
     let mount = format!("mkdir -p {0}; mount --bind {0} /mnt", backups.display());
     cluster.machines[0].run_ok(&format!("{mount}\ncluster registry set 'Software\\App' Note before-the-backup"));
@@ -412,13 +419,11 @@ fn restore_brings_back_the_configuration_and_no_credential() {
     assert!(!cluster.machines[0].run_ok("cluster token list").contains("guest"));
 }
 
+#[requires(namespaces, network_tools, samba)]
 #[test]
 fn machine_keeps_its_ports_and_serves_the_real_protocol() {
-    let Some(cluster) = Cluster::boot(1) else { return };
+    let cluster = Cluster::boot(1);
     let (n1, client) = (&cluster.machines[0], &cluster.network.switch);
-    if !client.run("command -v rpcclient").status.success() {
-        return skip_missing_tool("rpcclient: install smbclient");
-    }
     n1.run_ok(
         "cluster node run --setup --listen 10.0.0.1 --cluster-name SHOP --port 7900 --cmrp 10.0.0.1:4990 \
          --cmrp-mapper 10.0.0.1:135\n\

@@ -8,11 +8,12 @@ use std::process::Command;
 use cluster_api::rpc;
 use cluster_client::session::Session;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::rest_client::WAIT_TIMEOUT;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, eventually, groups, skip_missing_tool};
+use wolfden_tests::{artifacts, eventually, groups};
 
 /// More connections than any listener keeps without authentication, or for one kind of client that calls clusapi.
 const FLOOD: usize = 520;
@@ -73,11 +74,9 @@ fn failed_logon(user: &str) -> Vec<u8> {
     [&[5, 0, 16, 3, 0x10, 0, 0, 0][..], &lengths, &[1, 0, 0, 0], &message].concat()
 }
 
+#[requires(smbtorture)]
 #[test]
 fn silent_connections_lock_nobody_out_and_are_closed_at_every_port() {
-    if Command::new("smbtorture").arg("--version").output().is_err() {
-        return skip_missing_tool("smbtorture (Debian: samba-testsuite), a client of MS-CMRP");
-    }
     raise_open_file_limit();
     let test_dir = TestDir::new();
     let errors = test_dir.path().join("stderr");

@@ -3,15 +3,13 @@
 use std::fs::{self, File};
 use std::process::Command;
 
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
-use wolfden_tests::skip_missing_tool;
 use wolfden_tests::test_dir::TestDir;
 
+#[requires(promtool)]
 #[test]
 fn promtool_accepts_the_metrics() {
-    if Command::new("promtool").arg("--version").output().is_err() {
-        return skip_missing_tool("promtool (part of Prometheus), which checks metrics");
-    }
     let test_dir = TestDir::new();
     let lab = Lab::demo(&test_dir);
     lab.wait_for_state("/groups/Web", "Online");

@@ -12,11 +12,12 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use serde_json::json;
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::{self, Process, combined_output};
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, eventually, groups, report_metric, skip_missing_tool};
+use wolfden_tests::{artifacts, eventually, groups, report_metric};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const ADDRESS: &str = "127.78.9.5";
@@ -43,12 +44,12 @@ enum Fault {
 const FAULTS: [Fault; 5] =
     [Fault::Kill, Fault::Freeze, Fault::FreezeServiceAndMonitors, Fault::Partition, Fault::CutStorage];
 
+#[requires(postgresql)]
 #[test]
 fn no_acknowledged_row_is_lost_and_no_second_server_runs() {
     let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let Some(bin) = versions.map(|version| version.path().join("bin")).find(|bin| bin.join("postgres").exists()) else {
-        return skip_missing_tool("PostgreSQL (Debian: postgresql)");
-    };
+    let bin = versions.map(|version| version.path().join("bin")).find(|bin| bin.join("postgres").exists());
+    let bin = bin.expect("PostgreSQL is installed");
     let test_dir = TestDir::new();
     make_world_readable(test_dir.path());
     let lab = Lab::up(&test_dir, 3);
@@ -93,7 +94,7 @@ fn create_role(lab: &Lab) -> u16 {
     drop(listener);
     lab.wait_for_nodes(&NODES, "Up");
     groups::set_properties(lab, "/cluster", json!({ "QuarantineThreshold": 0 }));
-    let library = artifacts::library("libpostgresql_resource.so", "libpostgresql_resource.d", "postgresql-resource");
+    let library = artifacts::built("libpostgresql_resource.so");
     let registration = json!({ "DllName": library, "IsAlivePollInterval": 2000 });
     lab.request_ok("POST", "/resource-types/PostgreSQL", registration);
     groups::create(lab, "Database");

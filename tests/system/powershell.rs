@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::{self, combined_output};
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool};
 
 /// Runs its arguments where no computer can be restarted: without privileges outside, and without a way to reach init.
 const SANDBOX: [&str; 10] = [
@@ -29,20 +30,15 @@ const SANDBOX: [&str; 10] = [
 struct Shell(TestDir);
 
 impl Shell {
-    /// `None` if there is no pwsh.
-    fn new() -> Option<Shell> {
-        let is_installed = std::env::split_paths(&search_path()).any(|folder| folder.join("pwsh").is_file());
-        if !is_installed {
-            skip_missing_tool("pwsh (conda-forge: powershell)");
-        }
-        let shell = is_installed.then(|| Shell(TestDir::new()))?;
+    fn new() -> Shell {
+        let shell = Shell(TestDir::new());
         // The tests share the compiled module, but not the caches of pwsh, which two processes must not write at once.
         let (shared, cache) = (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), shell.0.path().join("cache"));
         for folder in [&shared, &cache] {
             fs::create_dir_all(folder).expect("the folder can be created");
         }
         symlink(shared, cache.join("wolfden")).expect("the link can be created");
-        Some(shell)
+        shell
     }
 
     /// Runs a script that must succeed, after the words of `wrapper`, and returns what it prints.
@@ -105,17 +101,14 @@ impl Drop for Shell {
     }
 }
 
-fn has_sandbox() -> bool {
-    Command::new(SANDBOX[0]).args(&SANDBOX[1..]).arg("true").status().is_ok_and(|status| status.success())
-}
-
 fn search_path() -> std::ffi::OsString {
     std::env::var_os("PATH").unwrap_or_default()
 }
 
+#[requires(pwsh)]
 #[test]
 fn no_parameter_is_ignored_and_the_page_of_cmdlets_is_current() {
-    let Some(shell) = Shell::new() else { return };
+    let shell = Shell::new();
     let (made, committed) = (shell.0.path().join("page.md"), artifacts::root().join("docs/powershell-cmdlets.md"));
     shell.check(&[], "Definitions.ps1", &[&made]);
     let text = fs::read_to_string(made).expect("the script writes the page");
@@ -126,12 +119,10 @@ fn no_parameter_is_ignored_and_the_page_of_cmdlets_is_current() {
     assert!(is_current, "docs/powershell-cmdlets.md is stale: run this test with UPDATE_EXPECT=1, and commit it");
 }
 
+#[requires(pwsh, user_namespaces)]
 #[test]
 fn script_does_not_restart_this_computer() {
-    let Some(shell) = Shell::new() else { return };
-    if !has_sandbox() {
-        return skip_missing_tool("user namespaces");
-    }
+    let shell = Shell::new();
     let marker = shell.0.path().join("restarted");
     for program in ["bin/shutdown", "bin/shutdown.exe", "bin/reboot"] {
         let stand_in = shell.write(program, &format!("#!/bin/sh\ntouch '{}'\n", marker.display()));
@@ -140,35 +131,36 @@ fn script_does_not_restart_this_computer() {
     shell.check(&SANDBOX, "Restart.ps1", &[]);
 }
 
+#[requires(pwsh)]
 #[test]
 fn cmdlets_and_wmi_administer_a_lab() {
-    let Some(shell) = Shell::new() else { return };
+    let shell = Shell::new();
     let lab = shell.start_lab("up");
     shell.check(&[], "Administration.ps1", &[&artifacts::hello_library(), &shell.0.lab_dir()]);
     lab.shutdown();
 }
 
+#[requires(pwsh)]
 #[test]
 fn cluster_is_created_grown_restarted_and_removed() {
-    let Some(shell) = Shell::new() else { return };
+    let shell = Shell::new();
     shell.check(&[], "Lifecycle.ps1", &[]);
     assert_eq!(shell.remaining_processes(), []);
 }
 
+#[requires(pwsh, user_namespaces, ip)]
 #[test]
 fn cmdlets_administer_nodes_outside_a_lab() {
-    let Some(shell) = Shell::new() else { return };
-    if !has_sandbox() {
-        return skip_missing_tool("user namespaces");
-    }
+    let shell = Shell::new();
     // The nodes have fixed ports, so they get a network of their own. They end with the sandbox.
     let network = ["unshare", "--net", "sh", "-c", "ip link set lo up && exec \"$@\"", "sh"];
     shell.check(&[&SANDBOX[..], &network[..]].concat(), "Machines.ps1", &[]);
 }
 
+#[requires(pwsh)]
 #[test]
 fn commands_of_the_guide_work() {
-    let Some(shell) = Shell::new() else { return };
+    let shell = Shell::new();
     let lab = shell.start_lab("demo");
     let page = fs::read_to_string(artifacts::root().join("docs/powershell.md")).expect("the guide");
     let lines = page.split("```").filter_map(|block| block.strip_prefix("powershell\n")).flat_map(str::lines);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use test_requirements::requires;
 use wolfden_tests::processes::combined_output;
-use wolfden_tests::skip_missing_tool;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
+use wolfden_tests::virtual_hosts::{Machine, Network};
 
 use crate::secret_rotation::{are_up, form_cluster};
 
@@ -19,11 +19,9 @@ fn assert_refused(machine: &Machine, command: &str, reason: &str) {
     assert!(!output.status.success() && text.contains(reason), "{command}\n{text}");
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn member_is_replaced_only_on_request_and_once_it_runs_nothing() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 3);

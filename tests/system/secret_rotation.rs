@@ -4,10 +4,11 @@
 use std::process::Stdio;
 use std::time::Duration;
 
+use test_requirements::requires;
 use wolfden_tests::processes::combined_output;
+use wolfden_tests::report_metric;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
-use wolfden_tests::{report_metric, skip_missing_tool};
+use wolfden_tests::virtual_hosts::{Machine, Network};
 
 /// Nodes are declared down after 10 s, and a busy test machine is slow.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -61,11 +62,9 @@ fn http_status(from: &Machine, token: &str) -> String {
     ))
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn rotation_locks_out_evicted_node_without_downtime() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 4);
@@ -163,11 +162,9 @@ fn rotation_locks_out_evicted_node_without_downtime() {
 
 /// The node that runs the rotation, or every node, is killed at various times. The cluster recovers, and the command
 /// can be repeated.
+#[requires(namespaces, network_tools)]
 #[test]
 fn interrupted_rotation_can_be_repeated() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 3);

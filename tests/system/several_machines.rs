@@ -4,9 +4,10 @@
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
+use test_requirements::requires;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
-use wolfden_tests::{artifacts, report_metric, skip_missing_tool};
+use wolfden_tests::virtual_hosts::{Machine, Network};
+use wolfden_tests::{artifacts, report_metric};
 
 use crate::secret_rotation::are_up;
 
@@ -85,11 +86,9 @@ fn start_capture(switch: &Machine) -> Child {
     child
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn multi_machine_cluster_forms_and_survives_network_faults() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let mut machines: Vec<Machine> = (1..=3).map(|number| network.boot(number)).collect();
@@ -122,7 +121,7 @@ fn multi_machine_cluster_forms_and_survives_network_faults() {
     }
 
     // A program that uses clusapi, on a computer that is no node.
-    let library = artifacts::library("libclusapi.so", "libclusapi.d", "clusapi");
+    let library = artifacts::built("libclusapi.so");
     let folder = library.parent().expect("the path has a parent").display().to_string();
     let source = artifacts::root().join("examples/clusapi-client/client.c");
     let args = [&format!("-L{folder}"), "-lclusapi", &format!("-Wl,-rpath,{folder}")];
@@ -197,11 +196,9 @@ fn multi_machine_cluster_forms_and_survives_network_faults() {
 }
 
 /// With two networks, losing one marks no node down, moves nothing, and still commits changes.
+#[requires(namespaces, network_tools)]
 #[test]
 fn cluster_survives_loss_of_one_of_two_networks() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines: Vec<Machine> = (1..=3).map(|number| network.boot(number)).collect();

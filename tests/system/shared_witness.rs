@@ -6,9 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
+use test_requirements::requires;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
-use wolfden_tests::{artifacts, eventually, skip_missing_tool};
+use wolfden_tests::virtual_hosts::{Machine, Network};
+use wolfden_tests::{artifacts, eventually};
 
 use crate::secret_rotation::are_up;
 
@@ -92,11 +93,9 @@ fn start_workload(network: &Network, node: &Machine, runs: &Path, acknowledged: 
     ));
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn each_of_two_nodes_and_their_witness_server_dies_in_turn() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let mut machines: Vec<Machine> = (1..=3).map(|number| boot(&network, &test_dir, number)).collect();
@@ -160,11 +159,9 @@ fn each_of_two_nodes_and_their_witness_server_dies_in_turn() {
     assert!(turns.iter().enumerate().all(is_first), "a run wrote after the next had begun: {turns:?}");
 }
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn witness_that_is_not_shared_gets_no_vote_wherever_it_is_hosted() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let (first, second) = (network.boot(1), network.boot(2));
@@ -183,12 +180,9 @@ fn witness_that_is_not_shared_gets_no_vote_wherever_it_is_hosted() {
     assert!(log.contains("witness votes on node 'n2'") && !log.contains("witness has a vote now"), "{log}");
 }
 
+#[requires(namespaces, network_tools, fuse)]
 #[test]
 fn storage_that_hangs_is_reported_and_blocks_neither_commands_nor_a_start() {
-    let no_fuse = || (!Path::new("/dev/fuse").exists()).then(|| "/dev/fuse".to_owned());
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite().or_else(no_fuse) {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let (first, second) = (boot(&network, &test_dir, 1), boot(&network, &test_dir, 2));

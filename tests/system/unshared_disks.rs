@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use wolfden_tests::skip_missing_tool;
+use test_requirements::requires;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Network};
+use wolfden_tests::virtual_hosts::Network;
 
 use crate::secret_rotation::form_cluster;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const LOG: &str = "cat /var/lib/wolfden/node/log/cluster.log";
 
+#[requires(namespaces, network_tools)]
 #[test]
 fn disk_does_not_fail_over_to_an_empty_folder() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 2);
@@ -42,14 +40,9 @@ fn disk_does_not_fail_over_to_an_empty_folder() {
     second.run_ok("test -d /var/lib/wolfden/shared/mounts/n2/data/");
 }
 
+#[requires(namespaces, network_tools, fuse)]
 #[test]
 fn disk_that_hangs_is_reported_and_blocks_no_command() {
-    if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-        return skip_missing_tool(&prerequisite);
-    }
-    if !std::path::Path::new("/dev/fuse").exists() {
-        return skip_missing_tool("/dev/fuse, for a file system that hangs");
-    }
     let test_dir = TestDir::new();
     let network = Network::new(test_dir.path());
     let machines = form_cluster(&network, 1);

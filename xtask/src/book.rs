@@ -6,13 +6,13 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
 
-use crate::web;
-use crate::workspace::{cargo, root, run, stdout, succeeds, target_dir};
+use crate::build_cluster;
+use crate::workspace::{cargo, path_with_tools, root, run, stdout, succeeds, target_dir};
 
 /// The browser test that makes the pictures and the film.
 const PICTURES_TEST: &str = "browser::pictures_and_film_of_the_book_are_made";
 const HOW_TO_GET_TOOLS: &str = "the site needs mdbook 0.5 and lychee on the PATH. Where micromamba is installed, \
-    `./test.sh book` fetches them from conda-forge; `cargo install --locked mdbook@0.5.2 lychee` compiles them";
+    `./test.sh --full book` fetches them from conda-forge; `cargo install --locked mdbook@0.5.2 lychee` compiles them";
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -34,33 +34,11 @@ pub(crate) enum Pictures {
 /// Builds the site, checks its links, and returns its folder.
 pub(crate) fn build(options: &Options) -> Result<PathBuf> {
     ensure_tools()?;
-    web::build()?;
-    run(&mut cargo("build --locked --package cluster-svc --bin cluster"))?;
-    build_with_present_program(options.pictures)
-}
-
-/// For `cargo xtask ci`: builds the site, and tries it in a browser. The step `test` shows that the pictures can be made.
-pub(crate) fn test() -> Result<()> {
-    web::build()?;
-    // The same build as that of the tests, so that nothing is compiled twice.
-    run(&mut cargo("build --locked --workspace --all-targets"))?;
-    let site = build_with_present_program(Pictures::Committed)?;
-    run(node("e2e/site.mjs").arg(site))
-}
-
-/// Fails, saying how to get them, unless mdbook and lychee are there.
-pub(crate) fn ensure_tools() -> Result<()> {
-    let mdbook = stdout(with_tools("mdbook").arg("--version")).unwrap_or_default();
-    if !mdbook.starts_with("mdbook v0.5.") || !succeeds(with_tools("lychee").arg("--version")) {
-        bail!(HOW_TO_GET_TOOLS);
-    }
-    Ok(())
-}
-
-fn build_with_present_program(pictures: Pictures) -> Result<PathBuf> {
+    let program = build_cluster()?;
+    let pictures = options.pictures;
     let site = target_dir().join("site");
     let mut build = node("site/build/main.mjs");
-    build.arg("--program").arg(target_dir().join("debug/cluster")).arg("--out").arg(&site);
+    build.arg("--program").arg(program).arg("--out").arg(&site);
     if pictures != Pictures::Committed {
         let folder = target_dir().join("pictures");
         let files = make_pictures(&folder)?;
@@ -74,6 +52,21 @@ fn build_with_present_program(pictures: Pictures) -> Result<PathBuf> {
     Ok(site)
 }
 
+/// For `cargo xtask ci`: builds the site, and tries it in a browser. The step `test` shows that the pictures can be made.
+pub(crate) fn test() -> Result<()> {
+    let site = build(&Options { pictures: Pictures::Committed })?;
+    run(node("e2e/site.mjs").arg(site))
+}
+
+/// Fails, saying how to get them, unless mdbook and lychee are there.
+pub(crate) fn ensure_tools() -> Result<()> {
+    let mdbook = stdout(with_tools("mdbook").arg("--version")).unwrap_or_default();
+    if !mdbook.starts_with("mdbook v0.5.") || !succeeds(with_tools("lychee").arg("--version")) {
+        bail!(HOW_TO_GET_TOOLS);
+    }
+    Ok(())
+}
+
 /// Replaces what `folder` holds, and returns the new files.
 fn make_pictures(folder: &Path) -> Result<Vec<PathBuf>> {
     let context = || format!("cannot write {}", folder.display());
@@ -81,7 +74,7 @@ fn make_pictures(folder: &Path) -> Result<Vec<PathBuf>> {
         fs::remove_dir_all(folder).with_context(context)?;
     }
     fs::create_dir_all(folder).with_context(context)?;
-    let mut test = cargo(&format!("test --locked --package wolfden-tests --test system -- --exact {PICTURES_TEST}"));
+    let mut test = cargo(&format!("test --locked --workspace --test system -- --exact {PICTURES_TEST}"));
     run(test.env("WOLFDEN_PICTURES", folder))?;
     let files: Vec<PathBuf> = fs::read_dir(folder).with_context(context)?.flatten().map(|entry| entry.path()).collect();
     ensure!(!files.is_empty(), "no picture was made: install Chromium or set CHROMIUM, or pass `--pictures committed`");
@@ -96,10 +89,7 @@ fn node(script: &str) -> Command {
 
 /// A command that also finds the programs that `test.sh` has fetched.
 fn with_tools(program: &str) -> Command {
-    let mut path = std::env::var_os("PATH").unwrap_or_default();
-    path.push(":");
-    path.push(root().join("target/tools/usr/bin"));
     let mut command = Command::new(program);
-    command.env("PATH", path);
+    command.env("PATH", path_with_tools());
     command
 }

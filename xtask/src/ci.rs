@@ -1,10 +1,10 @@
 //! `cargo xtask ci`: the lints and tests, in three suites. Every step runs even if an earlier one has failed, and the last
 //! line counts the tests of all of them.
 
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::ValueEnum;
 use xtask_prerequisites::ensure_target;
 
@@ -18,10 +18,10 @@ mod test_counts;
 pub(crate) struct Options {
     /// The steps to run [default: all, but those marked "full" or "long" only with that option]
     steps: Vec<Step>,
-    /// Also the slowest system tests (.config/nextest.toml), more storms, and the steps that compile all code once more
+    /// Run every test and lint. `./test.sh --full` installs the tools that they need
     #[arg(long)]
     full: bool,
-    /// --full, with twenty times the storms, half an hour of chaos, a lab of 64 nodes, an hour of fuzzing, the benchmark and the packages. Takes hours
+    /// --full, plus soak tests, fuzzing, the benchmark, Miri, cross-builds and release checks. Takes hours
     #[arg(long)]
     long: bool,
 }
@@ -36,31 +36,31 @@ enum Suite {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Step {
-    /// rustfmt
+    /// (full) rustfmt
     Fmt,
-    /// Generated files are up to date
+    /// (full) Generated files are up to date
     Codegen,
-    /// The GitHub workflows, under actionlint
+    /// (full) The GitHub workflows, under actionlint
     Workflows,
-    /// Licences, sources, and who may depend on what (deny.toml)
+    /// (full) Licences, sources, and who may depend on what (deny.toml)
     Deny,
-    /// Security advisories; skipped if their database cannot be fetched
+    /// (full) Security advisories; skipped if their database cannot be fetched
     Advisories,
-    /// The dashboard: build, prettier, eslint, types, unit tests
+    /// The dashboard's unit tests; with --full also prettier, eslint and the type check
     Web,
-    /// Lints; a warning is an error
+    /// (full) Lints; a warning is an error
     Clippy,
-    /// The Rust tests: units, scenarios, storms, real processes, Wine, a browser; the slowest only with --full
+    /// The Rust tests: those of each crate and three system tests; with --full all system tests
     Test,
-    /// The site: it builds, its links hold, and it works in a browser
+    /// (full) The site: it builds, its links hold, and it works in a browser
     Book,
     /// Examples in doc comments
     Doctest,
     /// (full) rustdoc; a warning is an error
     Doc,
-    /// (full) The code compiles for macOS, and for Linux on ARM with musl
+    /// (long) The code compiles for macOS, and for Linux on ARM with musl
     Targets,
-    /// (full) The FFI layer of resapi under Miri; skipped without a nightly toolchain
+    /// (long) The FFI layer of resapi under Miri; skipped without a nightly toolchain
     Miri,
     /// cargo-fuzz (long): 10 s for each target, ten minutes with --long. The step `test` replays the corpus
     Fuzz,
@@ -70,14 +70,24 @@ enum Step {
     Dist,
     /// (long) `cargo publish --dry-run` of all crates that authors depend on, each compiled from its package
     Publish,
-    /// (long) `cargo demo` in a clone of HEAD, on a new Debian with only rustup and Node.js. Needs root and mmdebstrap
+    /// (long) `cargo demo` and `./test.sh` in a clone of HEAD, as an ordinary user of a new Debian. Needs root and mmdebstrap
     Clone,
 }
 
-/// What is set for the tests without `--full`, unless the caller has set it (docs/testing.md).
-const DEFAULT_ENVIRONMENT: [(&str, &str); 1] = [("WOLFDEN_SEEDS", "50")];
-/// The same with `--long`.
-const LONG_ENVIRONMENT: [(&str, &str); 10] = [
+/// Builds the tests, and the programs and libraries that they run. `--all-targets` would also link a benchmark harness
+/// for each library and program that has no tests.
+const BUILD_TESTS: &str = "build --locked --workspace --lib --bins --examples --tests";
+/// The system tests of the default suite: one for each of Wolfden's three uses.
+const SMOKE_TESTS: [&str; 3] = [
+    "documentation::readme::readme_commands_succeed",
+    "real_process_scenarios::two_nodes_with_disk_passes_simulated_and_real",
+    "resource_libraries::hosting::rust_and_c_libraries_complete_the_resource_lifecycle",
+];
+/// What `--full` sets for the tests, unless the caller has set it (docs/testing.md).
+const FULL_ENVIRONMENT: [(&str, &str); 2] = [("WOLFDEN_SEEDS", "100"), ("WOLFDEN_HISTORY_STORMS", "500")];
+/// The same for `--long`.
+const LONG_ENVIRONMENT: [(&str, &str); 11] = [
+    ("WOLFDEN_HISTORY_STORMS", "5000"),
     ("WOLFDEN_ARBITRATION_SEEDS", "5000"),
     ("WOLFDEN_VERIFIER_RUNS", "20"),
     ("WOLFDEN_POSTGRESQL_ROUNDS", "20"),
@@ -89,6 +99,7 @@ const LONG_ENVIRONMENT: [(&str, &str); 10] = [
     ("WOLFDEN_LAB_NODES", "64"),
     ("WOLFDEN_FORECAST_LABS", "all"),
 ];
+const MIN_TEST_THREADS: usize = 4;
 const OTHER_TARGETS: [&str; 2] = ["aarch64-apple-darwin", "aarch64-unknown-linux-musl"];
 
 /// Exits with 0 if nothing has failed.
@@ -103,6 +114,8 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         named => named.contains(step),
     };
     let (mut total, mut summary) = (Tally::default(), Vec::new());
+    // If this fails, the step `test` fails in the same way and reports it.
+    let background_build = if options.steps.is_empty() { start_building_tests().ok() } else { None };
     for step in Step::value_variants().iter().filter(is_selected) {
         let name = format!("{step:?}").to_lowercase();
         println!("\n=== {name}");
@@ -111,16 +124,16 @@ pub(crate) fn run_steps(options: &Options) -> ! {
             eprintln!("error: {error:#}");
             Tally::FAILED
         });
-        let hint = if tally.failed > 0 {
-            format!("; FAILED, repeat with: cargo xtask ci {name}{flag}")
-        } else {
-            String::new()
-        };
+        let hint =
+            if tally.failed > 0 { format!("; FAILED, repeat with: ./test.sh {name}{flag}") } else { String::new() };
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }
+    if let Some(mut build) = background_build {
+        let _ = build.wait();
+    }
     if suite == Suite::Default && options.steps.is_empty() {
-        summary.push("Not run without --full: the slowest system tests, most storms, doc, targets, miri.".to_owned());
+        summary.push("`./test.sh --full` adds the lints, the other system tests and more storms.".to_owned());
     }
     println!("\n{}\n{total}", summary.join("\n"));
     std::process::exit(i32::from(total.failed > 0))
@@ -129,18 +142,18 @@ pub(crate) fn run_steps(options: &Options) -> ! {
 impl Step {
     fn smallest_suite(self) -> Suite {
         match self {
+            Step::Web | Step::Test | Step::Doctest => Suite::Default,
             Step::Fmt
             | Step::Codegen
             | Step::Workflows
             | Step::Deny
             | Step::Advisories
-            | Step::Web
             | Step::Clippy
-            | Step::Test
             | Step::Book
-            | Step::Doctest => Suite::Default,
-            Step::Doc | Step::Targets | Step::Miri => Suite::Full,
-            Step::Fuzz | Step::Bench | Step::Dist | Step::Publish | Step::Clone => Suite::Long,
+            | Step::Doc => Suite::Full,
+            Step::Targets | Step::Miri | Step::Fuzz | Step::Bench | Step::Dist | Step::Publish | Step::Clone => {
+                Suite::Long
+            }
         }
     }
 
@@ -161,12 +174,18 @@ impl Step {
                 }
                 run(&mut deny("check advisories")?)?;
             }
-            Step::Web => return test_web(),
+            Step::Web => return test_web(suite),
             Step::Clippy => {
                 ensure_component("clippy", "clippy")?;
                 run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
             }
-            Step::Test => return test(suite),
+            Step::Test => {
+                return match suite {
+                    Suite::Default => test_crates(),
+                    Suite::Full => test_everything(&FULL_ENVIRONMENT),
+                    Suite::Long => test_everything(&LONG_ENVIRONMENT),
+                };
+            }
             Step::Book => match book::ensure_tools() {
                 Err(error) if std::env::var_os("CI").is_none() => {
                     println!("SKIPPED: {error}");
@@ -207,7 +226,7 @@ fn deny(arguments: &str) -> Result<Command> {
 
 fn lint_workflows() -> Result<Tally> {
     if !succeeds(Command::new("actionlint").arg("-version")) {
-        let hint = "actionlint is missing; `./test.sh` gets it from conda-forge where micromamba is installed";
+        let hint = "actionlint is missing; `./test.sh --full` gets it from conda-forge where micromamba is installed";
         if std::env::var_os("CI").is_some_and(|value| !value.is_empty()) {
             bail!(hint);
         }
@@ -225,41 +244,65 @@ fn check_packages() -> Result<()> {
     run(Command::new(root().join("tests/release/check-package.sh")).args(deb))
 }
 
-fn test_web() -> Result<Tally> {
+fn test_web(suite: Suite) -> Result<Tally> {
     web::build()?;
-    run(&mut web::npm("run lint"))?;
-    run(&mut web::npm("run check"))?;
+    if suite >= Suite::Full {
+        run(&mut web::npm("run lint"))?;
+        run(&mut web::npm("run check"))?;
+    }
     let report = target_dir().join("vitest.xml");
     let mut vitest = web::npm("test -- --reporter=default --reporter=junit --outputFile.junit");
     run_junit(vitest.arg(&report), &report)
 }
 
-fn test(suite: Suite) -> Result<Tally> {
+/// Runs the crates' own tests and [`SMOKE_TESTS`] with `cargo test`, so that no test runner has to be installed.
+fn test_crates() -> Result<Tally> {
+    build_tests()?;
+    let mut crate_tests = cargo("test --locked --workspace --exclude wolfden-tests --tests --no-fail-fast");
+    if std::env::var_os("RUST_TEST_THREADS").is_none() {
+        // Many tests wait for processes or timers, so a small machine runs more of them than it has cores.
+        let cores = std::thread::available_parallelism()?.get();
+        crate_tests.env("RUST_TEST_THREADS", cores.max(MIN_TEST_THREADS).to_string());
+    }
+    let mut tally = run_libtest(&mut crate_tests)?;
+
+    let mut smoke_tests = cargo("test --locked --workspace --test system -- --exact");
+    let smoke = run_libtest(smoke_tests.args(SMOKE_TESTS).env("WOLFDEN_BUILT", target_dir().join("debug")))?;
+    ensure!((smoke.passed + smoke.failed) as usize == SMOKE_TESTS.len(), "one of {SMOKE_TESTS:?} was not run");
+    tally += smoke;
+    Ok(tally)
+}
+
+/// Runs all tests with nextest, which gives each test its own process and can therefore run several labs at once.
+fn test_everything(environment: &[(&str, &str)]) -> Result<Tally> {
     ensure_cargo_plugin("nextest", "0.9.143")?;
-    web::build()?;
     web::install_packages(&root().join("tests/azurite"))?;
-    // Tests that load a library or need the Windows binaries would each start cargo, and wait for each other's lock.
-    run(&mut cargo("build --locked --workspace --all-targets"))?;
+    build_tests()?;
     if let Err(error) = windows::build(false) {
-        eprintln!("warning: the tests under Wine will fail: {error:#}");
+        eprintln!("warning: the tests under Wine cannot run: {error:#}");
     }
     let mut nextest = cargo("nextest run --locked --workspace --profile ci");
     nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
-    let environment: &[_] = match suite {
-        Suite::Default => &DEFAULT_ENVIRONMENT,
-        Suite::Full => &[],
-        Suite::Long => &LONG_ENVIRONMENT,
-    };
     nextest.envs(environment.iter().copied().filter(|(name, _)| std::env::var_os(name).is_none()));
-    nextest.args((suite >= Suite::Full).then_some("--ignore-default-filter"));
-    if succeeds(Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"])) {
-        // Labs wait most of the time: with a network namespace each, several run at once, and storms use the idle processors.
-        let runner = format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_"));
-        nextest.env(runner, root().join("tests/support/run-in-network-namespace.sh")).args(["--test-threads", "8"]);
+    let runner = root().join("tests/support/run-in-network-namespace.sh");
+    if succeeds(Command::new(&runner).arg("true")) {
+        nextest.env(format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_")), runner);
     } else {
-        nextest.args(["--test-threads", "1"]);
+        eprintln!("warning: network namespaces are not available, so the system tests run one at a time");
     }
     run_junit(&mut nextest, &root().join("target/nextest/ci/junit.xml"))
+}
+
+fn build_tests() -> Result<()> {
+    web::build()?;
+    run(&mut cargo(BUILD_TESTS))
+}
+
+/// Compiles the tests during the first steps, which use only one core. Later cargo commands wait for its lock.
+fn start_building_tests() -> Result<Child> {
+    crate::build_cluster()?;
+    println!("Compiling the tests in the background. The first time, this takes a few minutes.");
+    Ok(cargo(BUILD_TESTS).stderr(Stdio::null()).spawn()?)
 }
 
 /// Nothing is linked, so `true` stands in for the target's C compiler.

@@ -3,11 +3,12 @@
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::{Context, Result};
 use clap::Parser;
 
-use crate::workspace::{cargo, run};
+use crate::workspace::{cargo, run, target_dir};
 
 mod book;
 mod cargo;
@@ -101,18 +102,38 @@ impl Task {
 
 /// Replaces this process, so that signals reach the demo. Relative paths in the arguments keep their meaning.
 fn demo(arguments: &[OsString]) -> Result<()> {
-    web::build()?;
-    let error = cargo::cargo().args(["run", "--package", "cluster-svc", "--", "demo"]).args(arguments).exec();
-    Err(error).context("cannot start cargo")
+    let error = Command::new(build_cluster()?).arg("demo").args(arguments).exec();
+    Err(error).context("cannot start the demo")
+}
+
+/// Makes a debug build of `cluster` with its dashboard, and returns the executable.
+fn build_cluster() -> Result<PathBuf> {
+    // Selecting the workspace and one tiny test makes cargo choose the same features as for all tests. Otherwise the
+    // tests would compile almost every crate a second time.
+    let build = |program| cargo(&format!("build --locked --workspace --test demo --bin {program}"));
+
+    // `cluster` embeds the dashboard, whose build leaves cores idle. Meanwhile, build `wolfden-test`, which needs no
+    // dashboard and shares the slowest crates with `cluster`.
+    std::thread::scope(|scope| {
+        let native = scope.spawn(|| run(build("wolfden-test").arg("--quiet")));
+        web::build()?;
+        native.join().expect("running a command does not panic")
+    })?;
+    run(&mut build("cluster"))?;
+    Ok(target_dir().join("debug/cluster"))
 }
 
 fn bench(arguments: &[OsString]) -> Result<()> {
     web::build()?;
+    if let Err(error) = windows::build(true) {
+        eprintln!("warning: nothing can be measured under Wine: {error:#}");
+    }
     // The same programs as in a package. Built together with the example, they would get the features of dev-dependencies.
     let packages = install::PACKAGES.join(" -p ");
     run(&mut cargo(&format!(
-        "build --release --locked -p {packages} -p wolfden-tests --lib --bin cluster --bin bench"
+        "build --release --locked -p {packages} -p arbitration-algorithms -p hello-resource -p wolfden-tests --lib --bin cluster --bin bench"
     )))?;
     run(&mut cargo("build --release --locked -p cluster-sim --example large_cluster"))?;
-    run(std::process::Command::new(workspace::target_dir().join("release/bench")).args(arguments))
+    let built = target_dir().join("release");
+    run(Command::new(built.join("bench")).args(arguments).env("WOLFDEN_BUILT", &built))
 }

@@ -57,7 +57,10 @@ pub(crate) fn npm(arguments: &str) -> Command {
 }
 
 fn build_simulator(destination: &Path) -> Result<()> {
-    run(&mut cargo(&format!("build --locked --package page-simulator --lib --profile wasm --target {WASM_TARGET}")))?;
+    // Cargo skips link-time optimization for a library that is also built as an rlib, so ask for the cdylib alone.
+    let mut build = cargo("rustc --locked --package page-simulator --lib --crate-type cdylib --profile wasm");
+    // Without this, the linker pads the target of every call to five bytes.
+    run(build.args(["--target", WASM_TARGET, "--", "-Clink-arg=--compress-relocations"]))?;
     let built = target_dir().join(WASM_TARGET).join("wasm/page_simulator.wasm");
     let module = fs::read(&built).with_context(|| format!("cannot read {}", built.display()))?;
     if fs::read(destination).ok().as_ref() != Some(&module) {

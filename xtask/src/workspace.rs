@@ -1,9 +1,13 @@
 //! Paths of the workspace, and running commands in it.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+
+/// Where tools are installed, relative to the workspace root. `test.sh` uses the same folder.
+const TOOLS_PREFIX: &str = "target/tools/usr";
 
 /// The folder of the workspace's `Cargo.toml`.
 pub(crate) fn root() -> &'static Path {
@@ -17,7 +21,7 @@ pub(crate) fn target_dir() -> PathBuf {
 /// Cargo in the workspace root, with arguments separated by spaces.
 pub(crate) fn cargo(arguments: &str) -> Command {
     let mut cargo = crate::cargo::cargo();
-    cargo.current_dir(root()).args(arguments.split(' '));
+    cargo.current_dir(root()).args(arguments.split(' ')).env("PATH", path_with_tools());
     cargo
 }
 
@@ -41,13 +45,24 @@ pub(crate) fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
 }
 
-/// Installs the subcommand `cargo NAME` in this version, unless some version of it is there.
+/// The `PATH`, including the tools that `./test.sh --full` and [`ensure_cargo_plugin`] install in the target folder.
+pub(crate) fn path_with_tools() -> OsString {
+    let tools = root().join(TOOLS_PREFIX).join("bin");
+    let mut path = std::env::var_os("PATH").unwrap_or_default();
+    if !std::env::split_paths(&path).any(|folder| folder == tools) && tools.exists() {
+        path.push(":");
+        path.push(tools);
+    }
+    path
+}
+
+/// Installs this version of the subcommand `cargo NAME` in the target folder, unless some version is available.
 pub(crate) fn ensure_cargo_plugin(name: &str, version: &str) -> Result<()> {
     if succeeds(&mut cargo(&format!("{name} --version"))) {
         return Ok(());
     }
     // These tools mostly wait for cargo; optimizing them takes longer than it saves.
-    run(&mut cargo(&format!("install --locked --debug cargo-{name}@{version}")))
+    run(&mut cargo(&format!("install --locked --debug --root {TOOLS_PREFIX} cargo-{name}@{version}")))
 }
 
 /// The target triple of this machine.

@@ -10,6 +10,7 @@ use common::{TestCluster, assert_logged, eventually, id_of, list, log_text, numb
 use resapi::Value;
 use resapi::codes::{control, win32};
 use resapi::testing::{Outcome, Resource};
+use test_requirements::requires;
 
 /// An address that every computer has. On Linux all of 127.0.0.0/8 works; the tests need only one.
 const ADDRESS: &str = "127.0.0.1";
@@ -92,6 +93,7 @@ fn the_loopback_address_of_ipv6_has_one_owner() {
 /// Set when the test runs in its own network namespace, where it may add addresses.
 const IN_NAMESPACE_VARIABLE: &str = "TEST_OWN_NETWORK";
 
+#[requires(user_namespaces, ip)]
 #[test]
 #[cfg(target_os = "linux")]
 fn an_address_is_added_and_removed_again() {
@@ -101,10 +103,6 @@ fn an_address_is_added_and_removed_again() {
         command.args(["an_address_is_added_and_removed_again", "--nocapture"]).env(IN_NAMESPACE_VARIABLE, "1");
         let output = command.output().expect("util-linux has unshare");
         let stderr = String::from_utf8_lossy(&output.stderr);
-        if stderr.contains("unshare failed") {
-            println!("MISSING: a network namespace of one's own: {stderr}");
-            return assert!(std::env::var_os("CI").is_none(), "{stderr}");
-        }
         let stdout = String::from_utf8_lossy(&output.stdout);
         return assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}{stderr}");
     }

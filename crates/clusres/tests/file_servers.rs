@@ -11,17 +11,7 @@ use std::time::Duration;
 use clusres::{FileServer, FileShare, IpAddress, NetworkName};
 use common::{TestCluster, assert_logged, eventually, id_of, kill_group, log_text, number, text};
 use resapi::testing::{Outcome, Resource};
-
-/// Whether `smbd` and `smbclient` are installed. If not, prints a note; in CI, panics.
-fn has_samba() -> bool {
-    let is_installed =
-        ["/usr/sbin/smbd", "/usr/bin/smbclient"].iter().all(|program| fs::exists(program).unwrap_or(false));
-    if !is_installed {
-        println!("\nMISSING: smbd and smbclient (Debian: samba and smbclient), which serve files");
-        assert!(std::env::var_os("CI").is_none_or(|value| value.is_empty()), "Samba is missing, which CI must have");
-    }
-    is_installed
-}
+use test_requirements::requires;
 
 /// A group: an address, a name, a file server, and a share that lies on a disk.
 struct FileServerRole {
@@ -86,12 +76,10 @@ fn free_port(address: &str) -> u32 {
     TcpListener::bind((address, 0)).expect("a port").local_addr().expect("bound").port().into()
 }
 
+#[requires(samba)]
 #[test]
 #[cfg(target_os = "linux")]
 fn share_is_served_by_the_node_that_owns_the_group() {
-    if !has_samba() {
-        return;
-    }
     let (cluster, address) = (TestCluster::new(), "127.0.78.3");
     let port = free_port(address);
     let (first, second) =
@@ -116,12 +104,10 @@ fn share_is_served_by_the_node_that_owns_the_group() {
     second.offline();
 }
 
+#[requires(samba)]
 #[test]
 #[cfg(target_os = "linux")]
 fn running_server_takes_over_a_new_password() {
-    if !has_samba() {
-        return;
-    }
     let (cluster, former, address) = (TestCluster::new(), TestCluster::new(), "127.0.78.9");
     let role = FileServerRole::new(&cluster, "n1", address, free_port(address));
     role.online();
@@ -147,12 +133,10 @@ fn running_server_takes_over_a_new_password() {
     role.offline();
 }
 
+#[requires(samba)]
 #[test]
 #[cfg(target_os = "linux")]
 fn lost_folder_and_killed_server_are_detected() {
-    if !has_samba() {
-        return;
-    }
     let (cluster, address) = (TestCluster::new(), "127.0.78.4");
     let role = FileServerRole::new(&cluster, "n1", address, free_port(address));
     role.online();

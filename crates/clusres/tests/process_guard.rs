@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 
 use common::{GUARD, TestCluster, eventually, is_group_alive, kill, kill_group, read_pid};
 use rustix::process::Pid;
+use test_requirements::requires;
 use wolfden_os::lease_file::{self, LeaseWriter};
 
 /// The exit codes of a guard, which are those of a shell.
@@ -103,6 +104,7 @@ fn a_program_dies_when_its_monitor_is_killed() {
     assert!(!cluster.path("family.pgid.birth").exists());
 }
 
+#[requires(procps)]
 #[test]
 fn a_program_dies_when_its_guard_is_killed() {
     let cluster = TestCluster::new();
@@ -122,6 +124,7 @@ fn children_die_with_the_program() {
     eventually("the program's child is dead", || !is_group_alive(group));
 }
 
+#[requires(procps)]
 #[test]
 fn a_daemon_dies_with_the_program_its_monitor_or_its_guard() {
     let daemon = common::build_daemon().display().to_string();

@@ -28,11 +28,12 @@ fn scenario_runs_with_64_nodes_or_10_000_resources() {
     }
 }
 
+/// From 33 nodes on, a sweep has more than 64 faults and takes all its shortcuts for large clusters.
 #[test]
-fn sweep_of_64_nodes_lists_the_missing_members() {
-    let state = sweep::state_from_scenario(&setup_script(64, 0)).expect("a cluster");
+fn sweep_of_a_large_cluster_lists_the_missing_members() {
+    let state = sweep::state_from_scenario(&setup_script(33, 0)).expect("a cluster");
     let table = sweep::sweep(&state, 1, false, &mut |_, _| {}).expect("a sweep").table();
     let rows: Vec<&str> = table.lines().skip(1).collect();
-    assert!(rows.len() == 1 + 2 * 64 && rows.iter().all(|row| row.contains("kept")), "{table}");
-    assert!(rows[0].ends_with("all 64") && rows[2 * 64].ends_with("all but n64"), "{table}");
+    assert!(rows.len() == 1 + 2 * 33 && rows.iter().all(|row| row.contains("kept")), "{table}");
+    assert!(rows[0].ends_with("all 33") && rows[2 * 33].ends_with("all but n33"), "{table}");
 }

@@ -9,8 +9,8 @@ fn env_number(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default)
 }
 
-/// Seeds of each kind.
-const SEEDS: u64 = 300;
+/// Seeds of each kind. `./test.sh --full` runs more.
+const SEEDS: u64 = 20;
 
 fn assert_invariants_hold(kind: Kind) {
     let (first, count) = (env_number("WOLFDEN_FIRST_SEED", 0), env_number("WOLFDEN_SEEDS", SEEDS));

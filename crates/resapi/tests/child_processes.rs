@@ -6,6 +6,7 @@ use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_
 use resapi::process::{Exit, Signal};
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Failure, Process, Program, Progress, Property, ResourceType, Value};
+use test_requirements::requires;
 
 /// Runs the script Setup to its end, and then Server. Its `terminate` does nothing.
 struct Shell(Context, Process);
@@ -82,6 +83,7 @@ fn is_running(id: &str) -> bool {
     state.trim_ascii().first().is_some_and(|state| *state != b'Z')
 }
 
+#[requires(procps)]
 #[test]
 fn processes_and_their_descendants_end_with_the_resource() {
     type End = fn(testing::Resource) -> Option<testing::Resource>;
@@ -100,6 +102,7 @@ fn processes_and_their_descendants_end_with_the_resource() {
     }
 }
 
+#[requires(procps)]
 #[test]
 fn stop_sends_the_chosen_signal_and_kills_after_the_timeout() {
     let check = |trap: &str, impatient: &str, logged: &str| {

@@ -15,6 +15,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use test_requirements::requires;
+
 use rust_assertions::StaticAssertion;
 
 /// A compiler: its command, the language standard, whether its output runs on this host, and its Debian package.
@@ -116,6 +118,7 @@ fn write_source(compiler: &Compiler, folder: &Path, text: &str) -> PathBuf {
     source
 }
 
+#[requires(cpp, clang, mingw)]
 #[test]
 fn headers_match_rust_with_every_compiler() {
     let program = generate_program(&all_assertions(), &all_string_constants());
@@ -133,6 +136,7 @@ fn headers_match_rust_with_every_compiler() {
 }
 
 /// Checks the test itself: a wrong value must fail to compile.
+#[requires(cpp, clang, mingw)]
 #[test]
 fn every_compiler_rejects_a_wrong_assertion() {
     let wrong = [
@@ -191,6 +195,7 @@ fn every_header_name_is_checked() {
 }
 
 /// On other platforms this needs `-fshort-wchar` and the portable `<windows.h>`.
+#[requires(cpp, clang, mingw)]
 #[test]
 fn code_written_for_windows_compiles_unchanged() {
     for compiler in &COMPILERS {
@@ -221,6 +226,7 @@ fn code_written_for_windows_compiles_unchanged() {
 }
 
 /// The examples are compiled with the very lines that their own comments give, and without a warning.
+#[requires(clang)]
 #[test]
 fn c_examples_compile_with_their_documented_command() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the crate is a folder of the project");

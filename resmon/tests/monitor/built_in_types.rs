@@ -10,6 +10,7 @@ use cluster_api::codes::win32::{
     ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
 };
 use resapi_sys_mock::property_list::{self, Value};
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
 use crate::fake_service::{FakeService, TIMEOUT, built_in_type, timing};
 
@@ -25,9 +26,15 @@ fn application_pgid(service: &FakeService) -> Option<u32> {
 }
 
 fn is_running(pid: u32) -> bool {
-    let status =
-        std::process::Command::new("kill").args(["-0", &pid.to_string()]).stderr(std::process::Stdio::null()).status();
-    status.expect("the kill command is available").success()
+    test_kill_process(to_pid(pid)).is_ok()
+}
+
+fn kill(pid: u32) {
+    kill_process(to_pid(pid), Signal::KILL).expect("the process exists");
+}
+
+fn to_pid(pid: u32) -> Pid {
+    Pid::from_raw(pid.cast_signed()).expect("a process id is not 0")
 }
 
 fn wait_for_process_exit(pid: u32) {
@@ -65,8 +72,7 @@ fn killed_application_fails_and_can_be_restarted() {
     let generation = service.send_call(1, EntryPoint::Online);
     assert_eq!(service.wait_for_outcome(1, generation), Status::Online);
     let pid = application_pgid(&service).expect("the application is running");
-    let killed = std::process::Command::new("kill").args(["-9", &pid.to_string()]).status();
-    assert!(killed.expect("the kill command is available").success());
+    kill(pid);
     // The type signals its event handle and is also polled: either may detect the failure first.
     let outcome = service.wait_for_outcome(1, generation);
     assert!(matches!(outcome, Status::Failed(Cause::EventSignalled | Cause::IsAlive)), "{outcome:?}");
@@ -83,14 +89,7 @@ fn an_application_dies_with_its_monitor() {
     open_application(&mut service, 1);
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     let pid = application_pgid(&service).expect("the application is running");
-    let monitor = service.process_id().to_string();
-    assert!(
-        std::process::Command::new("kill")
-            .args(["-9", &monitor])
-            .status()
-            .expect("the kill command is available")
-            .success()
-    );
+    kill(service.process_id());
     service.wait_for_exit();
     wait_for_process_exit(pid);
 }

@@ -1,8 +1,5 @@
 //! Builds the libraries that the tests load, once per test process.
 
-#[path = "../../../xtask/src/cargo.rs"]
-mod cargo_command;
-
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -47,24 +44,24 @@ pub(crate) fn counter_library() -> &'static Path {
 /// `examples/hello-resource`.
 pub(crate) fn hello_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| cargo_build(&["-p", "hello-resource"]))
+    BUILT.get_or_init(|| c_fixtures::dependency_library("hello_resource"))
 }
 
 /// `tests/fixtures/panicking.rs`.
 pub(crate) fn panicking_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| cargo_build(&["-p", "resmon", "--example", "panicking-resource"]))
+    BUILT.get_or_init(|| {
+        let examples = Path::new(env!("CARGO_BIN_EXE_resmon")).with_file_name("examples");
+        let library = examples.join(format!("libpanicking_resource{}", std::env::consts::DLL_SUFFIX));
+        assert!(library.exists(), "cargo has not built the examples; run `cargo test -p resmon` without `--test`");
+        library
+    })
 }
 
 /// The folder with `libclusapi` and `libresutils`.
 pub(crate) fn cluster_api_dir() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        let dirs = ["clusapi", "resutils"].map(|package| cargo_build(&["-p", package]).parent().map(Path::to_owned));
-        let [clusapi, resutils] = dirs.map(|dir| dir.expect("a library has a parent directory"));
-        assert_eq!(clusapi, resutils, "cargo puts them side by side");
-        clusapi
-    })
+    BUILT.get_or_init(|| c_fixtures::dependency_library("clusapi").parent().expect("a file is in a folder").to_owned())
 }
 
 /// Compiles C source that calls the cluster API, found in `api_dir`, into a resource library in `dir`.
@@ -91,34 +88,4 @@ pub(crate) fn compile(source: &str) -> PathBuf {
     let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}{}", std::env::consts::DLL_SUFFIX));
     c_fixtures::compile_library(source, &library, &[]);
     library
-}
-
-/// Builds a cdylib of the workspace, and finds its path in cargo's JSON messages.
-fn cargo_build(args: &[&str]) -> PathBuf {
-    // `cargo xtask ci` has built everything together. For one package alone cargo would choose other features, and compile it twice.
-    if let Some(dir) = std::env::var_os("WOLFDEN_BUILT") {
-        let name = args.last().expect("a package or an example").replace('-', "_");
-        let dir = Path::new(&dir).join(if args.contains(&"--example") { "examples" } else { "" });
-        return dir.join(format!("lib{name}.{}", std::env::consts::DLL_EXTENSION));
-    }
-    let output = cargo_command::cargo()
-        .current_dir(workspace_root())
-        .args(["build", "--message-format=json"])
-        // The profile of this test: nothing is compiled a second time.
-        .args(if cfg!(debug_assertions) { &[][..] } else { &["--release"] })
-        .args(args)
-        .output()
-        .expect("cargo runs this test");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let messages = String::from_utf8(output.stdout).expect("JSON is text");
-    let artifacts = messages
-        .lines()
-        .filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok())
-        .filter(|message| message["reason"] == "compiler-artifact");
-    let files = artifacts.flat_map(|message| message["filenames"].as_array().cloned().unwrap_or_default());
-    let mut libraries = files.filter_map(|file| file.as_str().map(PathBuf::from));
-    let is_library =
-        |file: &PathBuf| file.extension().is_some_and(|extension| extension == std::env::consts::DLL_EXTENSION);
-    // The last one built is the requested one; procedural macros come before it.
-    libraries.rfind(is_library).unwrap_or_else(|| panic!("cargo names no library for {args:?}: {messages}"))
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::virtual_hosts::{self, Machine, Network};
+use wolfden_tests::virtual_hosts::{Machine, Network};
 
 use crate::baselines::pacemaker_simulator;
 use crate::benchmark::{Measurement, Scale};
@@ -107,8 +107,8 @@ pub(crate) fn measure_idle_cpu(scale: Scale) -> Measurement {
 impl Cluster {
     /// Boots the nodes and waits until all have joined. No resource runs yet. Dropping it kills all processes.
     fn boot(resources: u32) -> Result<Cluster> {
-        if let Some(prerequisite) = virtual_hosts::missing_prerequisite() {
-            bail!("not measured without {prerequisite}");
+        if let Some(reason) = test_requirements::unmet!(namespaces, network_tools) {
+            bail!(reason);
         }
         let test_dir = TestDir::new();
         let cib = CIB.replace("GROUPS", &pacemaker_simulator::resources_xml(resources, RESOURCES_PER_GROUP));

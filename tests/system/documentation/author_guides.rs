@@ -4,10 +4,11 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool, windows};
+use wolfden_tests::{artifacts, windows};
 
 use super::readme::{code_blocks, read_repo_file};
 
@@ -88,24 +89,12 @@ make
 verify libverified.so --only leaks | tee report || true
 grep "^verified.cpp:$(grep -n 'new int' verified.cpp | cut -d: -f1): error: with every Online and Offline, memory" report"#;
 
-/// Builds the artifacts that are installed, and returns their folder.
-fn build_artifacts() -> PathBuf {
-    let _ = artifacts::cluster_api_dir();
-    let _ = artifacts::library("wolfden-test", "wolfden-test.d", "wolfden-testing");
-    artifacts::cluster().parent().expect("the path has a parent").to_owned()
-}
-
-/// Whether the dashboard is built, without which nothing is packaged.
-pub(super) fn has_dashboard() -> bool {
-    artifacts::root().join("web-ui/dist/index.html").exists()
-}
-
 /// Packages the build under test as `tar` or `deb`, and returns the file.
 pub(super) fn build_package(test_dir: &TestDir, format: &str) -> PathBuf {
     let _ = windows::build_dir();
     let mut command = artifacts::xtask();
     command.args(["dist", "--uncompressed", "--only", format, "--out"]).arg(test_dir.path());
-    let output = command.arg("--built").arg(build_artifacts()).output().expect("the command can be started");
+    let output = command.arg("--built").arg(artifacts::build_dir()).output().expect("the command can be started");
     assert!(output.status.success(), "{}", combined_output(&output));
     String::from_utf8_lossy(&output.stdout).lines().next().expect("the files are printed").into()
 }
@@ -120,7 +109,7 @@ impl Installation {
         let test_dir = TestDir::new();
         let mut command = artifacts::xtask();
         command.args(["install", "--root"]).arg(test_dir.path().join("usr"));
-        let output = command.arg("--built").arg(build_artifacts()).output().expect("the command can be started");
+        let output = command.arg("--built").arg(artifacts::build_dir()).output().expect("the command can be started");
         assert!(output.status.success(), "{}", combined_output(&output));
         Installation { test_dir }
     }
@@ -157,14 +146,7 @@ impl Installation {
     }
 }
 
-/// The fallback for `debian_package` on systems where it cannot create a clean root.
-pub(super) fn run_guide_in_empty_dir(guide: &str) {
-    let installation = Installation::new();
-    let lab = Lab::demo(&installation.test_dir);
-    installation.run_guide(guide, 2);
-    lab.shutdown();
-}
-
+#[requires(make)]
 #[test]
 fn script_and_ci_guide_commands_succeed() {
     let installation = Installation::new();
@@ -183,6 +165,7 @@ fn arbitration_guide_breaks_a_lease_and_mends_it() {
     lab.shutdown();
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn windows_guide_commands_succeed() {
     let _ = windows::build_dir();
@@ -194,6 +177,7 @@ fn windows_guide_commands_succeed() {
     lab.shutdown();
 }
 
+#[requires(wine, mingw, procps)]
 #[test]
 fn rust_type_runs_its_program_on_its_disk_as_a_library_and_as_a_dll() {
     let _ = windows::build_dir();
@@ -207,6 +191,7 @@ fn rust_type_runs_its_program_on_its_disk_as_a_library_and_as_a_dll() {
     lab.shutdown();
 }
 
+#[requires(cpp, make)]
 #[test]
 fn templates_raise_no_false_alarm_and_their_mistakes_have_lines() {
     let script = format!("RUNS={}\n{TEMPLATES_UNDER_THE_VERIFIER}", wolfden_tests::verifier_runs());
@@ -214,6 +199,7 @@ fn templates_raise_no_false_alarm_and_their_mistakes_have_lines() {
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 
+#[requires(cpp, make)]
 #[test]
 fn generated_cpp_project_passes_its_tests() {
     let installation = Installation::new();
@@ -228,6 +214,7 @@ fn generated_cpp_project_passes_its_tests() {
     );
 }
 
+#[requires(make)]
 #[test]
 fn project_builds_without_its_link_and_sdk_as_after_a_clone() {
     let installation = Installation::new();
@@ -237,11 +224,9 @@ fn project_builds_without_its_link_and_sdk_as_after_a_clone() {
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 
+#[requires(dashboard, mingw, pkg_config)]
 #[test]
 fn tarball_is_complete_and_works_wherever_it_is_unpacked() {
-    if !has_dashboard() {
-        return skip_missing_tool("the dashboard (cargo xtask web)");
-    }
     let installation = Installation { test_dir: TestDir::new() };
     let _ = build_package(&installation.test_dir, "tar");
     let output = installation.run(".", "sha256sum --check SHA256SUMS\ntar -xf wolfden-*.tar\nmv wolfden-*-linux usr");

@@ -9,11 +9,12 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use test_requirements::requires;
+use wolfden_tests::artifacts;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, skip_missing_tool};
 
-use super::author_guides::{build_package, has_dashboard, run_guide_in_empty_dir};
+use super::author_guides::build_package;
 use super::readme::{code_blocks, read_repo_file};
 
 /// Starts a demo lab in the background and waits until it is ready.
@@ -56,18 +57,15 @@ fn scripts_dir() -> PathBuf {
     artifacts::root().join("tests/release")
 }
 
-fn can_use_clean_root() -> bool {
-    let has_dpkg_dev = Command::new("dpkg-shlibdeps").arg("--version").output().is_ok();
-    rustix::process::geteuid().is_root() && has_dpkg_dev && has_dashboard()
-}
-
 /// Runs a script as root of a system that has nothing of Wolfden but `/tmp/wolfden.deb`. It also has the folders of
 /// `mounts`, each at the path beside it.
 fn run_in_clean_root(mounts: &[(&Path, &str)], script: &str) {
     let test_dir = TestDir::new();
     let package = build_package(&test_dir, "deb");
     let source = artifacts::root().canonicalize().expect("the path exists");
-    let script = format!("set -eux\ntest ! -e {}\ntest ! -e /usr/lib/wolfden\n{script}", source.display());
+    // This machine may have Wolfden installed. Removing it changes only the throwaway root.
+    let uninstall = "dpkg --purge wolfden\nrm -rf /usr/lib/wolfden /usr/local/lib/wolfden";
+    let script = format!("set -eux\ntest ! -e {}\n{uninstall}\n{script}", source.display());
     let mut command = Command::new(scripts_dir().join("enter-root.sh"));
     command.arg("/").arg(test_dir.path().join("root")).arg(format!("{}:/tmp/wolfden.deb", package.display()));
     command.args(mounts.iter().map(|(from, to)| format!("{}:{to}", from.display())));
@@ -77,10 +75,6 @@ fn run_in_clean_root(mounts: &[(&Path, &str)], script: &str) {
 
 /// Follows all commands of a guide.
 fn run_guide(guide: &str, mounts: &[(&Path, &str)]) {
-    if !can_use_clean_root() {
-        println!("a clean root takes root, dpkg-dev and the dashboard; the guide is followed in an empty folder");
-        return run_guide_in_empty_dir(guide);
-    }
     let shell_blocks = code_blocks(&read_repo_file(&format!("docs/authors/{guide}.md")), "sh");
     let (first, rest) = shell_blocks.split_first().expect("the guide has commands");
     let install = "dpkg --install /tmp/wolfden.deb\nmkdir /root/empty\ncd /root/empty\n";
@@ -93,11 +87,13 @@ fn output_of(command: &mut Command) -> Option<String> {
     Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
+#[requires(namespaces, dpkg, dashboard, mingw)]
 #[test]
 fn c_guide_works_with_only_the_package_installed() {
     run_guide("c", &[]);
 }
 
+#[requires(namespaces, dpkg, dashboard, mingw)]
 #[test]
 fn rust_guide_works_with_only_the_package_installed() {
     let toolchain = output_of(Command::new("rustc").args(["--print", "sysroot"])).expect("Rust is installed");
@@ -106,13 +102,9 @@ fn rust_guide_works_with_only_the_package_installed() {
     run_guide("rust", &[(Path::new(&toolchain), "/opt/rust"), (&registry, "/root/.cargo/registry")]);
 }
 
+#[requires(namespaces, dpkg, dashboard, mingw, pwsh)]
 #[test]
 fn package_has_true_dependencies_gives_a_first_session_and_can_be_removed() {
-    if !can_use_clean_root() {
-        return skip_missing_tool("root, dpkg-dev and the dashboard (cargo xtask web)");
-    }
-    let Some(pwsh) = output_of(&mut Command::new(scripts_dir().join("pwsh-folder.sh"))) else {
-        return skip_missing_tool("pwsh");
-    };
+    let pwsh = output_of(&mut Command::new(scripts_dir().join("pwsh-folder.sh"))).expect("pwsh is installed");
     run_in_clean_root(&[(&scripts_dir(), "/opt/release"), (Path::new(&pwsh), "/opt/pwsh")], LIFE_CYCLE);
 }

@@ -9,11 +9,12 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::json;
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
-use wolfden_tests::{artifacts, eventually, skip_missing_tool};
+use wolfden_tests::{artifacts, eventually};
 
 /// How long the cluster may take to settle after a block.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -147,6 +148,7 @@ fn readme_commands_succeed() {
     run_blocks("README.md", 1);
 }
 
+#[requires(curl)]
 #[test]
 fn first_steps_commands_succeed() {
     run_blocks("docs/first-steps.md", 10);
@@ -157,11 +159,9 @@ fn resource_types_guide_commands_succeed() {
     run_blocks("docs/resource-types.md", 2);
 }
 
+#[requires(samba, curl)]
 #[test]
 fn commands_of_the_guides_to_api_trace_and_built_in_types_succeed() {
-    if !["/usr/sbin/smbd", "/usr/bin/smbclient"].iter().all(|program| fs::exists(program).unwrap_or(false)) {
-        return skip_missing_tool("smbd and smbclient (Debian: samba and smbclient), which serve files");
-    }
     let test_dir = TestDir::new();
     let lab = Lab::demo(&test_dir);
     for (file, min_blocks) in [("docs/api.md", 2), ("docs/built-in-types.md", 3), ("docs/trace.md", 2)] {
@@ -170,14 +170,10 @@ fn commands_of_the_guides_to_api_trace_and_built_in_types_succeed() {
     lab.shutdown();
 }
 
+#[requires(postgresql, root)]
 #[test]
 fn commands_of_the_postgresql_example_succeed() {
     const PAGE: &str = "examples/postgresql/README.md";
-    if !fs::exists("/usr/lib/postgresql").unwrap_or(false) || !rustix::process::geteuid().is_root() {
-        return skip_missing_tool("PostgreSQL (Debian: postgresql), and root to start it under its account");
-    }
-    // The page names the library by its place in a clone.
-    let _ = artifacts::library("libpostgresql_resource.so", "libpostgresql_resource.d", "postgresql-resource");
     let [block] = &code_blocks(&read_repo_file(PAGE), "sh")[..] else { panic!("one block is expected") };
     let test_dir = TestDir::new();
     make_world_readable(test_dir.path());

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
@@ -60,6 +61,7 @@ fn c_library_that_always_wins_is_reported() {
     check_library_that_always_wins(artifacts::c_library);
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn windows_dll_that_always_wins_is_reported() {
     check_library_that_always_wins(windows::c_dll);
@@ -68,8 +70,7 @@ fn windows_dll_that_always_wins_is_reported() {
 #[test]
 fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies() {
     let test_dir = TestDir::new();
-    let (file, dep_file) = ("libarbitration_algorithms.so", "libarbitration_algorithms.d");
-    let library = artifacts::library(file, dep_file, "arbitration-algorithms");
+    let library = artifacts::built("libarbitration_algorithms.so");
     let lab = lab_with_witness(&test_dir, &library, "Timed Lease", json!({ "LeaseMs": 1500, "WaitMs": 4000 }));
     let survivor = lab.node("n2");
     lab.request_ok("PUT", "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }));

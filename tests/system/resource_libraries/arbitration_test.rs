@@ -6,7 +6,7 @@ use std::process::Command;
 use wolfden_tests::artifacts;
 
 fn algorithms_library() -> PathBuf {
-    artifacts::library("libarbitration_algorithms.so", "libarbitration_algorithms.d", "arbitration-algorithms")
+    artifacts::built("libarbitration_algorithms.so")
 }
 
 /// Runs `cluster` in a folder, checks its exit code and what it prints, and returns the latter.

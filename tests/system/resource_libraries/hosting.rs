@@ -8,6 +8,7 @@ use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES;
 use cluster_api::codes::win32::{ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, ERROR_RESOURCE_NOT_FOUND};
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
@@ -260,11 +261,9 @@ fn monitor_exit_count(lab: &Lab, node: &str, signal: &str) -> usize {
     events.iter().filter(is_match).count()
 }
 
+#[requires(gdb)]
 #[test]
 fn attaching_a_debugger_does_not_fail_the_resource() {
-    if Command::new("gdb").arg("--version").output().is_err() {
-        return wolfden_tests::skip_missing_tool("gdb");
-    }
     let test_dir = TestDir::new();
     let counter = artifacts::c_library(&artifacts::root().join("examples/c/counter.c"), test_dir.path());
     // With a single node, only a bug can take the resource offline while the debugger holds the monitor.

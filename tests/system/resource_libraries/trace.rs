@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use cluster_view::trace::{TraceRecordKind as Kind, TraceRecordView, TraceView};
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -259,7 +260,7 @@ fn check_log(test_dir: &TestDir) {
 }
 
 fn native_library(test_dir: &TestDir) -> PathBuf {
-    let api_dir = artifacts::cluster_api_dir().display().to_string();
+    let api_dir = artifacts::build_dir().display().to_string();
     let flags = [&format!("-L{api_dir}"), &format!("-Wl,-rpath,{api_dir}"), "-lresutils", "-lclusapi", "-g"];
     artifacts::c_library_with(&source(), test_dir.path(), &flags)
 }
@@ -328,6 +329,7 @@ fn a_native_library_is_traced_called_and_given_faults_on_all_nodes() {
     lab.shutdown();
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn a_windows_dll_is_traced_like_a_native_library() {
     let test_dir = TestDir::new();

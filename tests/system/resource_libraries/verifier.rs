@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -75,7 +76,6 @@ fn marked_line(source: &str, fault: &str) -> u64 {
 }
 
 fn dll_test(library: &Path, type_name: &str, properties: &[&str], fault: &str, more: &[&str]) -> Output {
-    let _ = artifacts::cluster_api_dir();
     let mut command = Command::new(artifacts::cluster());
     command.args(["dll", "test"]).arg(library).args(["--type", type_name]).args(more).env("PLANTED_FAULT", fault);
     command.args(properties.iter().flat_map(|property| ["--property", property]));
@@ -143,7 +143,7 @@ fn planted_types(test_dir: &TestDir) -> [(&'static str, PathBuf, &'static str); 
     let job_queue = artifacts::c_library_with(&fixture("planted_faults/job_queue.c"), test_dir.path(), &["-g"]);
     [
         ("job_queue.c", job_queue, "Job Queue"),
-        ("sequence_server.rs", artifacts::sequence_server_library(), "Sequence Server"),
+        ("sequence_server.rs", artifacts::built("examples/libsequence_server.so"), "Sequence Server"),
     ]
 }
 
@@ -174,12 +174,13 @@ fn types_without_their_planted_faults_raise_no_false_alarm() {
     check_all(&planted_types(&test_dir), |(_, library, name)| check_correct(library, name, &[PATH]));
 }
 
+#[requires(cpp)]
 #[test]
 fn examples_raise_no_false_alarm() {
     let test_dir = TestDir::new();
     let c = |name: &str| artifacts::c_library(&artifacts::root().join("examples/c").join(name), test_dir.path());
     let beacon = artifacts::cpp_library(&artifacts::root().join("examples/cpp/beacon.cpp"), test_dir.path());
-    let arbitrate = artifacts::library("libarbitrate_resource.so", "libarbitrate_resource.d", "arbitrate-resource");
+    let arbitrate = artifacts::built("libarbitrate_resource.so");
     let types: [(PathBuf, &str, &[&str]); 7] = [
         (spool(&test_dir, &[]), "Spool", &[PATH]),
         (artifacts::hello_library(), "Hello", &[PATH]),
@@ -272,6 +273,7 @@ fn what_microsofts_wizard_does_is_a_warning_and_a_missing_property_a_question() 
     assert!(text.contains("Add --property Path=VALUE") && !text.contains("FAILED"), "{text}");
 }
 
+#[requires(procps)]
 #[test]
 fn library_that_crashes_or_floods_is_reported_and_leaves_no_process() {
     let test_dir = TestDir::new();
@@ -306,6 +308,7 @@ fn sanitizers_report_with_lines() {
     });
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn mistakes_of_a_dll_are_found_under_wine() {
     let _ = windows::build_dir();

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::json_text;
 use wolfden_tests::test_dir::TestDir;
@@ -71,6 +72,7 @@ fn expected_report(cluster: &str) -> [String; 11] {
     .map(str::to_owned)
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn dll_program_and_service_find_a_cluster_node() {
     let test_dir = TestDir::new();
@@ -126,6 +128,7 @@ fn dll_program_and_service_find_a_cluster_node() {
     assert!(saved.contains(r"Services\\Probe]") && !saved.contains("[Cluster"), "the cluster registry is not saved");
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn checkpoint_carries_the_registry_of_wine_through_a_move_and_a_killed_node() {
     let test_dir = TestDir::new();

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -16,6 +17,7 @@ use wolfden_tests::{artifacts, groups};
 
 /// The ten lines at the top of docs/windows-dlls.md, but for those that install and build: each command succeeds, and in the end
 /// the group is online on another node.
+#[requires(wine, mingw)]
 #[test]
 fn documented_quick_start_ends_in_failover() {
     let windows_dir = windows::build_dir();
@@ -69,7 +71,7 @@ fn documented_quick_start_ends_in_failover() {
 #[test]
 fn windows_build_names_missing_tools() {
     let test_dir = TestDir::new();
-    let xtask = artifacts::library("xtask", "xtask.d", "xtask");
+    let xtask = artifacts::built("xtask");
     // PATH is first empty, then holds only a dummy compiler. Cargo must not be reached.
     let tools = test_dir.path().join("tools");
     std::fs::create_dir(&tools).expect("the folder can be created");
@@ -88,6 +90,7 @@ fn windows_build_names_missing_tools() {
 }
 
 /// `cluster dll inspect` and `cluster dll test` of DLLs: one that can be used, one that breaks rules, some that cannot be hosted.
+#[requires(wine, mingw)]
 #[test]
 fn dlls_are_inspected_and_tested_under_wine() {
     let windows_dir = windows::build_dir();
@@ -177,6 +180,7 @@ struct Example {
 }
 
 /// The Rust, C and C++ examples log the same lines natively and under Wine.
+#[requires(wine, mingw, cpp)]
 #[test]
 fn examples_behave_the_same_natively_and_under_wine() {
     let windows_dir = windows::build_dir();
@@ -278,6 +282,7 @@ fn run_lifecycle(lab: &Lab, test_dir: &TestDir, example: &Example, library: &Pat
 }
 
 /// A DLL in C that is linked with clusapi.dll and resutils.dll: a property table, a worker, and the cluster that it opens.
+#[requires(wine, mingw)]
 #[test]
 fn dll_linked_with_clusapi_opens_its_cluster() {
     let _ = windows::build_dir();

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -31,6 +32,7 @@ const REASON_MOVE: &str = "STATE_CHANGE_REASON 1";
 /// CLUSRES_STATUS_APPLICATION_READY.
 const APPLICATION_READY: u32 = 0x100;
 
+#[requires(wine, mingw)]
 #[test]
 fn library_sees_the_documented_calls_natively_and_under_wine() {
     let mut harness = Harness::start();
@@ -157,7 +159,7 @@ impl Harness {
         let (folder, fixtures) = (test_dir.path(), artifacts::root().join("tests/fixtures/contract"));
         let source = fixtures.join("recorder.c");
         let (native, dll) = (artifacts::c_library(&source, folder), windows::c_dll(&source, folder));
-        let api_dir = format!("-L{}", artifacts::cluster_api_dir().display());
+        let api_dir = format!("-L{}", artifacts::build_dir().display());
         let client = artifacts::c_program(&fixtures.join("client.c"), folder, &[&api_dir, "-lclusapi"]);
         let mut command = Command::new(artifacts::cluster());
         command.args(["up", "--port", "0", "--nodes", "3", "--dir"]).arg(test_dir.lab_dir());
@@ -183,7 +185,7 @@ impl Harness {
 
     fn client(&self, arguments: &[&str]) {
         let mut command = Command::new(&self.client);
-        command.args(arguments).env("LD_LIBRARY_PATH", artifacts::cluster_api_dir());
+        command.args(arguments).env("LD_LIBRARY_PATH", artifacts::build_dir());
         let output = command.env("CLUSTER_ENDPOINT", self.lab.url()).output().expect("the command can be started");
         assert!(output.status.success(), "{arguments:?}: {}{}", combined_output(&output), self.lab.diagnostics());
     }

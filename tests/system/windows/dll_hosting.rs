@@ -7,6 +7,7 @@ use cluster_api::codes::win32::ERROR_MOD_NOT_FOUND;
 use cluster_view::url::encode_segment;
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -41,6 +42,7 @@ fn is_wine_monitor(process: i32) -> bool {
 }
 
 /// One group with the example in Rust and the one in C as DLLs and a native resource that both depend on; kill -9 of its owner.
+#[requires(wine, mingw)]
 #[test]
 fn group_with_dlls_and_native_resources_fails_over() {
     let windows_dir = windows::build_dir();
@@ -100,6 +102,7 @@ fn group_with_dlls_and_native_resources_fails_over() {
 }
 
 /// A faulty DLL takes down at most its monitor, and the log names the DLL and the entry point.
+#[requires(wine, mingw)]
 #[test]
 fn misbehaving_dlls_are_isolated_and_logged() {
     let _ = windows::build_dir();
@@ -182,6 +185,7 @@ fn misbehaving_dlls_are_isolated_and_logged() {
 }
 
 /// A wineserver that is killed takes every Windows program of its node with it; all of it comes back.
+#[requires(wine, mingw)]
 #[test]
 fn resource_recovers_after_wineserver_is_killed() {
     let _ = windows::build_dir();
@@ -225,6 +229,7 @@ fn wineserver_pid(test_dir: &TestDir, node: &str) -> Option<i32> {
 }
 
 /// A disk with a drive letter is that drive for the programs of its node; a Generic Application may be a Windows program.
+#[requires(wine, mingw)]
 #[test]
 fn windows_application_writes_to_disk_drive_letter() {
     let _ = windows::build_dir();
@@ -271,6 +276,7 @@ fn windows_application_writes_to_disk_drive_letter() {
 }
 
 /// A DLL that Wine does not load is refused with a reason.
+#[requires(wine, mingw)]
 #[test]
 fn unloadable_dlls_are_refused_with_a_reason() {
     let _ = windows::build_dir();
@@ -318,6 +324,7 @@ fn unloadable_dlls_are_refused_with_a_reason() {
 }
 
 /// Without Wine, a DLL resource fails at Open with advice, and native resources of the same group work.
+#[requires(wine, mingw)]
 #[test]
 fn without_wine_dlls_fail_and_native_resources_work() {
     let _ = windows::build_dir();
@@ -363,6 +370,7 @@ fn without_wine_dlls_fail_and_native_resources_work() {
 
 /// A Windows program that imports clusapi.dll talks to the cluster of the node on which it runs, with or without an address
 /// in the environment. It is the client of the examples, from the source that is native elsewhere.
+#[requires(wine, mingw)]
 #[test]
 fn windows_client_administers_cluster() {
     let windows_dir = windows::build_dir();

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use cluster_api::codes::win32::ERROR_BAD_EXE_FORMAT;
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -43,6 +44,7 @@ fn start(lab: &Lab, name: &str) -> Value {
     lab.wait_until_timeout(WINE_START_TIMEOUT, &path, |view| view["State"] == "Online" || view["LastError"].is_string())
 }
 
+#[requires(wine, mingw, lld)]
 #[test]
 fn every_dll_that_wine_loads_is_hosted() {
     let test_dir = TestDir::new();
@@ -101,6 +103,7 @@ fn every_dll_that_wine_loads_is_hosted() {
     assert!(inspected.status.success(), "{}", combined_output(&inspected));
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn what_is_no_library_is_not_registered() {
     let test_dir = TestDir::new();

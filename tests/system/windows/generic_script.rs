@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -13,6 +14,7 @@ fn script_path(name: &str) -> PathBuf {
     artifacts::root().join("tests/fixtures/generic_scripts").join(name)
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn vbscript_and_jscript_run_unmodified() {
     let _ = windows::build_dir();
@@ -86,6 +88,7 @@ fn start_script(lab: &Lab, name: &str, mut parameters: Value, script: &Path, sta
     resource
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn scripts_get_what_they_commonly_use_and_fail_for_what_is_missing() {
     let _ = windows::build_dir();
@@ -156,6 +159,7 @@ fn scripts_get_what_they_commonly_use_and_fail_for_what_is_missing() {
     lab.shutdown();
 }
 
+#[requires(wine, mingw)]
 #[test]
 fn inspect_lists_what_a_script_uses_and_wolfden_lacks() {
     let _ = windows::build_dir();

@@ -6,11 +6,13 @@ use std::time::{Duration, Instant};
 
 use cluster_api::call::{Cause, EntryPoint, Status};
 use resmon::protocol::{FromMonitor, LogComponent};
+use test_requirements::requires;
 use wolfden_tests::standalone_monitor::{Monitor, WineEnvironment};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, report_metric, windows};
 
 /// The same C source produces the same statuses and log lines natively and under Wine.
+#[requires(wine, mingw)]
 #[test]
 fn lifecycle_is_the_same_natively_and_under_wine() {
     let test_dir = TestDir::new();
@@ -47,6 +49,7 @@ fn run_lifecycle(mut monitor: Monitor, library: &Path) -> Vec<String> {
 
 /// Signalling a DLL's CreateEvent handle triggers one health check, so that a failure is noticed at once without
 /// polling.
+#[requires(wine, mingw)]
 #[test]
 fn signalled_kernel_event_triggers_health_check() {
     /// Control codes of the library.
@@ -116,6 +119,7 @@ fn thread_count(pid: u32) -> usize {
 }
 
 /// Ten DLLs, each a file of its own, a thousand times online and offline.
+#[requires(wine, mingw)]
 #[test]
 fn online_offline_cycles_do_not_leak() {
     const DLLS: u128 = 10;

@@ -3,16 +3,18 @@
 use std::process::Command;
 
 use serde_json::json;
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, groups, windows};
 
+#[requires(wine, mingw)]
 #[test]
 fn resource_utilities_work_with_the_built_in_types() {
     let test_dir = TestDir::new();
     let source = artifacts::root().join("tests/fixtures/cluster_api/resutils_with_built_in_types.c");
-    let api_dir = artifacts::cluster_api_dir();
+    let api_dir = artifacts::build_dir();
     let native = artifacts::c_program(
         &source,
         test_dir.path(),

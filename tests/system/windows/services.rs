@@ -4,6 +4,7 @@ use std::path::Path;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::{self, Process};
 use wolfden_tests::test_dir::TestDir;
@@ -32,6 +33,7 @@ fn find_service_process(file: &Path) -> Option<Process> {
 
 /// Generic Service with Windows services: start with parameters, stop, detection of exits and kills, termination when
 /// it does not stop, and failover.
+#[requires(wine, mingw)]
 #[test]
 fn generic_service_manages_windows_service() {
     let _ = windows::build_dir();
@@ -130,6 +132,7 @@ fn generic_service_manages_windows_service() {
 }
 
 /// Two services of one group are started and stopped at the same moment, by two threads of one monitor.
+#[requires(wine, mingw)]
 #[test]
 fn group_of_two_services_survives_repeated_moves() {
     const MOVES: usize = 20;
@@ -208,6 +211,7 @@ environment: 2 0
 ";
 
 /// The service functions of resutils.dll drive the service control manager of the node's Wine prefix.
+#[requires(wine, mingw)]
 #[test]
 fn resutils_service_functions_control_services() {
     let test_dir = TestDir::new();

@@ -1,6 +1,7 @@
 //! Locates Wine on this machine, and Wolfden's Windows binaries beside the executable.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::error::WineError;
 
@@ -32,6 +33,24 @@ pub(crate) struct Installation {
     pub(crate) loader: PathBuf,
     /// The directory with `resmon.exe`, `clusapi.dll` and `resutils.dll`.
     pub(crate) windows_dir: PathBuf,
+}
+
+impl Installation {
+    /// A command that runs Wine's loader. Start it from the calling thread, which turns off address space
+    /// randomization for all the programs that it starts from now on.
+    ///
+    /// Debian's Wine has no preloader to reserve the fixed addresses that Windows programs need. Linux occasionally puts
+    /// the loader's heap at one of them. The process then exits with "failed to map the shared user data", and
+    /// `CreateProcess` fails with `ERROR_INTERNAL_ERROR`.
+    pub(crate) fn loader_command(&self) -> Command {
+        #[cfg(target_os = "linux")]
+        {
+            use nix::sys::personality::{self, Persona};
+            // Containers may refuse this. Wine still works there, apart from the rare failure.
+            let _ = personality::get().and_then(|persona| personality::set(persona | Persona::ADDR_NO_RANDOMIZE));
+        }
+        Command::new(&self.loader)
+    }
 }
 
 /// Locates Wine, and Wolfden's Windows binaries for the service with this executable.
@@ -70,6 +89,18 @@ pub(crate) fn parse_major_version(version: &str) -> Option<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test_requirements::requires(fixed_addresses)]
+    #[test]
+    fn loader_has_its_heap_at_the_same_address_every_time() {
+        let installation = Installation { loader: "grep".into(), windows_dir: PathBuf::new() };
+        let heap_start = || {
+            let output = installation.loader_command().args(["-F", "[heap]", "/proc/self/maps"]).output();
+            let mapping = String::from_utf8(output.expect("grep exists").stdout).expect("it is text");
+            mapping.split_once('-').expect("the line starts with an address range").0.to_owned()
+        };
+        assert_eq!(heap_start(), heap_start());
+    }
 
     #[test]
     fn major_version_is_parsed_from_version_output() {

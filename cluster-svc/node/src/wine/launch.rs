@@ -76,7 +76,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
     let bundled = installation.windows_dir.join(program);
     let is_host_path = Path::new(program).is_absolute() || bundled.is_file();
     let program = if is_host_path { windows_path(&bundled).into() } else { program.clone() };
-    let mut wine = Command::new(&installation.loader);
+    let mut wine = installation.loader_command();
     prefix::preload_resolver(prefix::set_wine_env(&mut wine, &prefix), &installation);
     let has_service = SessionClient::new(Path::new(run_dir)).start().map_err(WineError::Session)?;
     wine.envs(prefix::node_name(&prefix).map(|node| (NODE_VARIABLE, node)));
@@ -156,7 +156,7 @@ fn config_from_env() -> Result<(Installation, PathBuf), WineError> {
 
 /// The command with which this process becomes `resmon.exe` under Wine.
 fn resmon_command(installation: &Installation, prefix: &Path) -> Command {
-    let mut command = Command::new(&installation.loader);
+    let mut command = installation.loader_command();
     prefix::set_wine_env(&mut command, prefix)
         .arg(windows_path(&installation.windows_dir.join(RESMON)))
         .env(PROCESS_VARIABLE, std::process::id().to_string())

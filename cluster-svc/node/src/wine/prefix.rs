@@ -187,7 +187,7 @@ fn wine_version(loader: &Path) -> Result<String, WineError> {
 
 /// Lets Wine make a prefix, and waits until all of it has ended.
 fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
-    let status = set_wine_env(&mut Command::new(&installation.loader), prefix)
+    let status = set_wine_env(&mut installation.loader_command(), prefix)
         .args(["wineboot", "--init"])
         .stdin(Stdio::null())
         .stdout(Stdio::null())

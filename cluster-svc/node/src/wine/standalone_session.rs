@@ -77,7 +77,7 @@ impl StandaloneSession {
 
     /// The command that runs one of Wolfden's Windows programs in the session, with an option and a file of this system.
     pub fn program_command(&self, program: &str, option: &str, file: &Path) -> Command {
-        let mut command = Command::new(&self.installation.loader);
+        let mut command = self.installation.loader_command();
         prefix::set_wine_env(&mut command, &self.folder.join(prefix::PREFIX_DIR))
             .arg(windows_path(&self.installation.windows_dir.join(program)))
             .arg(option)

@@ -6,11 +6,11 @@ use cluster_engine::replica::Sabotage;
 use crate::replica::virtual_network::invariant_checker::{Violation, ViolationKind};
 use crate::replica::virtual_network::storm;
 
-/// `WOLFDEN_SEEDS=n` runs n seeds instead.
+/// `WOLFDEN_SEEDS=n` runs n seeds instead, if that is more.
 const SEEDS: u64 = 600;
 
 fn seed_count() -> u64 {
-    std::env::var("WOLFDEN_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(SEEDS)
+    std::env::var("WOLFDEN_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(0).max(SEEDS)
 }
 
 /// Runs the seeds on two threads.

@@ -27,8 +27,8 @@ use cluster_view::history::History;
 
 use self::truth::{GroundTruth, LAG_MS, Verdict};
 
-/// Spread evenly over the kinds of storms.
-const STORMS: u64 = 500;
+/// Spread evenly over the kinds of storms. `./test.sh --full` runs more.
+const STORMS: u64 = 60;
 /// The history is asked for after this many changes, as a reader would while things happen, and before its oldest spans go.
 const CHANGES_PER_REQUEST: usize = 40;
 
@@ -186,11 +186,11 @@ fn history_is_true_in_every_conformance_case() {
     check_scenarios("tests/conformance");
 }
 
-#[test]
-fn history_is_true_in_storms() {
+/// Checks one half of the storms, so that two tests can share the work.
+fn check_storms(seed_parity: u64) {
     let count = std::env::var("WOLFDEN_HISTORY_STORMS").ok().and_then(|count| count.parse().ok()).unwrap_or(STORMS);
     let (mut errors, mut outages) = (Vec::new(), 0);
-    for (seed, kind) in (0..count).zip(Kind::ALL.into_iter().cycle()) {
+    for (seed, kind) in (0..count).zip(Kind::ALL.into_iter().cycle()).filter(|(seed, _)| seed % 2 == seed_parity) {
         let mut checker = None;
         let (outcome, world) =
             storm::run_observed(Settings::new(seed, kind), |world| checker = Some(Checker::attach(world)));
@@ -198,8 +198,18 @@ fn history_is_true_in_storms() {
         outages += run.history.roles.iter().map(|lane| lane.outages.len()).sum::<usize>();
         errors.extend(run.error.map(|error| format!("-- {}: {error}", outcome.replay_command())));
     }
-    assert!(errors.is_empty(), "{} of {count} storms:\n{}", errors.len(), errors.join("\n"));
+    assert!(errors.is_empty(), "{} storms:\n{}", errors.len(), errors.join("\n"));
     assert!(outages > 0, "nothing happened in the storms");
+}
+
+#[test]
+fn history_is_true_in_storms_with_even_seeds() {
+    check_storms(0);
+}
+
+#[test]
+fn history_is_true_in_storms_with_odd_seeds() {
+    check_storms(1);
 }
 
 #[test]
