@@ -68,6 +68,12 @@ pub fn children(parent: i32) -> Vec<i32> {
     all_pids().filter_map(ProcStat::read).filter(|stat| stat.parent == parent).map(|stat| stat.pid).collect()
 }
 
+/// The process group of a live process. It is 0 if the group was created outside this PID namespace.
+#[must_use]
+pub fn process_group(pid: i32) -> Option<i32> {
+    ProcStat::read(pid).map(|stat| stat.group)
+}
+
 /// Whether a signal has stopped the process. One that a debugger holds does not count.
 #[must_use]
 pub fn is_frozen(pid: i32) -> bool {
@@ -102,6 +108,7 @@ pub fn all_pids() -> impl Iterator<Item = i32> {
 struct ProcStat {
     pid: i32,
     parent: i32,
+    group: i32,
     is_frozen: bool,
     #[cfg(target_os = "linux")]
     start_time: String,
@@ -110,18 +117,20 @@ struct ProcStat {
 impl ProcStat {
     fn read(pid: i32) -> Option<ProcStat> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The program name in parentheses may contain anything, so count from its end: state, parent, and 18 fields
-        // later the start time.
+        // The program name in parentheses may contain anything, so count from its end: state, parent, group, and 17
+        // fields later the start time.
         let mut fields = stat.rsplit_once(')')?.1.split_ascii_whitespace();
         let state = fields.next()?;
         let parent = fields.next()?.parse().ok()?;
+        let group = fields.next()?.parse().ok()?;
         let has_exited = state == "Z" || state == "X";
         (!has_exited).then(|| ProcStat {
             pid,
             parent,
+            group,
             is_frozen: state == "T",
             #[cfg(target_os = "linux")]
-            start_time: fields.nth(17).unwrap_or_default().to_owned(),
+            start_time: fields.nth(16).unwrap_or_default().to_owned(),
         })
     }
 }

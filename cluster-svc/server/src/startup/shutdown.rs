@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rustix::process::{Signal, kill_current_process_group};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{oneshot, watch};
 
@@ -30,9 +31,15 @@ pub(super) fn watch_shutdown(parent_pipe: bool) -> std::io::Result<watch::Receiv
     let (sender, receiver) = watch::channel(ShutdownRequest::NotRequested);
     let (parent_exit_tx, parent_exit_rx) = oneshot::channel();
     let unused_tx = if parent_pipe {
+        // A frozen node must wake up when its lab is killed. The kernel wakes an orphaned process group, but the group
+        // does not count as orphaned if a process of the same session adopts it, such as the shell of a container.
+        #[cfg(target_os = "linux")]
+        rustix::process::set_parent_process_death_signal(Some(Signal::CONT))?;
         std::thread::Builder::new().name("parent".into()).spawn(move || {
             // The input is discarded; end of file, or an error, means that the parent has exited.
             let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
+            // The monitors may have been frozen together with this process.
+            let _ = kill_current_process_group(Signal::CONT);
             let _ = parent_exit_tx.send(());
         })?;
         None

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustix::io::Errno;
 use rustix::process::{
-    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpgid, getpgrp, getpid, kill_process, kill_process_group,
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpgid, getpid, kill_process, kill_process_group,
     test_kill_process_group, wait, waitid,
 };
 use wolfden_os::process_info;
@@ -66,13 +66,14 @@ impl Orphans {
                 let _ = kill_process_group(group, signal);
             }
             Orphans::Children => {
-                let own_group = getpgrp();
+                // Not rustix's `getpgrp`, which cannot return the 0 that it may get in a PID namespace.
+                let own_group = process_info::process_group(getpid().as_raw_nonzero().get()).and_then(Pid::from_raw);
                 for child in
                     process_info::children(getpid().as_raw_nonzero().get()).into_iter().filter_map(Pid::from_raw)
                 {
                     // The child may have exited, but it has not been reaped, so its pid has not been reused.
                     let _ = match getpgid(Some(child)) {
-                        Ok(group) if group != own_group => kill_process_group(group, signal),
+                        Ok(group) if Some(group) != own_group => kill_process_group(group, signal),
                         Ok(_) | Err(_) => kill_process(child, signal),
                     };
                 }
