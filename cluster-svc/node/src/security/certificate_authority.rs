@@ -144,6 +144,7 @@ mod tests {
     use super::*;
 
     /// OpenSSL stands for the browser: it is given the exported file, and certificates signed with the authority's key.
+    #[test_requirements::requires(openssl)]
     #[test]
     fn exported_authority_vouches_only_for_its_addresses_and_for_a_year() {
         let authority = CertificateAuthority::from_secret(&Secret::generate());

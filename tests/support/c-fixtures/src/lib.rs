@@ -42,8 +42,8 @@ pub fn compile_program(source: impl AsRef<Path>, output: &Path) {
 }
 
 fn compile(source: &Path, output: &Path, args: &[&str]) {
-    // Renamed once complete: another test process may be loading the same file.
-    let unfinished = output.with_extension(std::process::id().to_string());
+    // Renamed once complete: another test, in this process or another, may be compiling or loading the same file.
+    let unfinished = output.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
     let compiler = std::env::var("CC").unwrap_or_else(|_| "cc".into());
     let result = Command::new(&compiler)
         .current_dir(workspace_root())
