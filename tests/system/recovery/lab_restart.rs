@@ -105,10 +105,13 @@ fn lab_restarts_despite_leftover_frozen_service() {
     let lab = start_and_verify(&test_dir, 0);
     write_value(&lab, 1);
     let frozen = lab.service_pid("n2");
-    lab.node_action("n2", "freeze");
+    // The lab's death wakes a frozen service, so freeze it afterwards. Until then, keep its input open, or it would exit.
+    let input = std::fs::File::options().write(true).open(format!("/proc/{frozen}/fd/0")).expect("it is a pipe");
     lab.kill_and_detach();
-    let stat = std::fs::read_to_string(format!("/proc/{frozen}/stat")).expect("the file is readable");
-    assert!(stat.contains(") T "), "it is frozen: {stat}");
+    let _ = wolfden_tests::lab::freeze_service_and_monitors(&test_dir, "n2");
+    let stat = || std::fs::read_to_string(format!("/proc/{frozen}/stat")).expect("the file is readable");
+    wolfden_tests::eventually(stat, || stat().contains(") T "));
+    drop(input);
     let lab = start_and_verify(&test_dir, 1);
     lab.shutdown();
 }
