@@ -1,15 +1,17 @@
 //! The monitor's clock.
 //!
-//! All times in the monitor are milliseconds since its start, on a monotonic clock. The state machines take them as
+//! All times in the monitor are milliseconds since its start, on the lab clock or else the system's monotonic
+//! clock. The state machines take them as
 //! arguments; only the threads of the monitor read the clock itself.
 //!
-//! The clock pauses while a debugger has the process stopped, so a breakpoint in a library neither counts as a hung
-//! call nor expires the lease. It does not pause when anything else stops the process.
+//! The clock pauses while a debugger has the process stopped, so a breakpoint in a library does not count as a hung
+//! call. It does not pause when anything else stops the process.
 #![forbid(unsafe_code)]
 
 use std::cell::Cell;
 use std::sync::Mutex;
-use std::time::Instant;
+
+use wolfden_os::lab_clock::Instant;
 
 use crate::mutex::lock;
 use crate::{dll, platform};

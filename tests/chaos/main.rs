@@ -3,7 +3,8 @@
 //!
 //! | module | what it is |
 //! |---|---|
-//! | `under_faults` | the tests |
+//! | `under_faults` | the tests with random faults |
+//! | `fencing`, `stalls`, `logging_role` | the tests with hung processes and a stalling computer, and their resources |
 //! | `clients`, `connection` | the clients that read and write the cluster registry, and their interfaces |
 //! | `history`, `linearizability` | the recorded operations, and their checker |
 //! | `exclusivity` | resources that detect running twice |
@@ -16,11 +17,14 @@
 mod clients;
 mod connection;
 mod exclusivity;
+mod fencing;
 mod harness;
 mod history;
 mod linearizability;
+mod logging_role;
 mod nemesis;
 mod preload_shim;
+mod stalls;
 mod tmpfs_disks;
 mod under_faults;
 mod unsynced_writes;

@@ -99,7 +99,7 @@ fn programs_end_while_their_service_and_monitor_are_frozen() {
     let role = Role::new();
     let lab = &role.lab;
 
-    // The guards alone end the programs of which the disk's next owner knows nothing.
+    // The watchdog alone kills the programs of which the disk's next owner knows nothing.
     let owner = groups::owner(lab, "G");
     let observer = lab.node(another_node(&owner));
     let programs = ["Writer", "Idler", "Clerk", "Starter"].map(|application| role.process(application, &owner));
@@ -110,14 +110,14 @@ fn programs_end_while_their_service_and_monitor_are_frozen() {
     lab.wait_for_nodes(&NODES, "Up");
     assert_eq!(role.mounted_on(), [next_owner.as_str()], "the node that woke up has left the disk alone");
 
-    // With the guards frozen too, the disk's next owner alone ends Writer.
+    // With the watchdog and the guards frozen too, the disk's next owner alone ends Writer.
     let (owner, observer) = (&next_owner, lab.node(another_node(&next_owner)));
     let writer = role.process("Writer", owner);
     let mut frozen = lab::freeze_service_and_monitors(&role.test_dir, owner);
     for process in process_files::live_processes(&lab::run_dir(&role.test_dir, owner)) {
-        if let NodeProcess::Other(guard) = process {
-            lab::signal(guard, Signal::STOP);
-            frozen.push(guard);
+        if let NodeProcess::Other(pid) | NodeProcess::Watchdog(pid) = process {
+            lab::signal(pid, Signal::STOP);
+            frozen.push(pid);
         }
     }
     role.wait_for_failover(&observer, owner);

@@ -43,6 +43,21 @@ pub(super) fn usage_error(message: impl Into<String>) -> anyhow::Error {
     CliError::Usage(message.into()).into()
 }
 
+/// Refuses an output file that is also an input, under whatever name, because writing it would destroy the input.
+pub(super) fn refuse_overwriting_input(input: &Path, outputs: &[&Option<std::path::PathBuf>]) -> anyhow::Result<()> {
+    use std::os::unix::fs::MetadataExt;
+    let identity =
+        |path: &Path| path.metadata().ok().filter(|file| file.is_file()).map(|file| (file.dev(), file.ino()));
+    let Some(input_identity) = identity(input) else { return Ok(()) };
+    match outputs.iter().copied().flatten().find(|output| identity(output) == Some(input_identity)) {
+        Some(output) => Err(usage_error(format!(
+            "{} is an input of this command. Choose another file for the output.",
+            output.display()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Reports a library's error as an invalid argument.
 pub(super) fn into_usage_error(error: impl Into<anyhow::Error>) -> anyhow::Error {
     usage_error(error_text(&error.into()))

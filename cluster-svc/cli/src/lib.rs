@@ -41,7 +41,7 @@ use self::error::{CliError, EXIT_USAGE, PathContext, error_text, exit_code, outp
 use self::session::Session;
 
 /// Internal subcommands that run the processes of a lab. They are not listed in the help.
-const INTERNAL_COMMANDS: &[&str] = &["service", "monitor", "wine", "guard", "sample-ledger", "sample-web"];
+const INTERNAL_COMMANDS: &[&str] = &["service", "monitor", "wine", "guard", "watchdog", "sample-ledger", "sample-web"];
 
 /// Runs the command line `arguments`, without the program's name.
 #[must_use]
@@ -125,6 +125,7 @@ fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
         "monitor" => resmon::main(rest),
         "wine" => cluster_node::wine::launch::main(rest),
         "guard" => resmon::main(arguments.iter().cloned()),
+        "watchdog" => cluster_node::watchdog::main(rest),
         "sample-ledger" => sample_ledger::main(rest),
         _ => sample_web_server::main(rest),
     }

@@ -78,6 +78,7 @@ impl Session {
         let explicit = common.endpoint.clone().filter(|_| name.is_none());
         let newest = if common.endpoint.is_none() { choose_newest_lab() } else { None };
         let address = explicit.or(newest).or_else(local_endpoint).unwrap_or_else(default_address);
+        refuse_suspended_lab(&address)?;
         let token = match token::discover_token(&address) {
             Ok(token) => token,
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
@@ -262,6 +263,19 @@ fn choose_newest_lab() -> Option<String> {
         eprintln!("cluster: several labs run; this is the newest, {newest}. Choose another with --cluster: {others}");
     }
     Some(newest.url.clone())
+}
+
+/// A suspended lab accepts connections but never responds, so a request would wait until its timeout.
+fn refuse_suspended_lab(address: &str) -> Result<()> {
+    let lab = cluster_lab::running_labs().into_iter().find(|lab| lab.url == address.trim_end_matches('/'));
+    match lab.filter(|lab| wolfden_os::process_info::is_frozen(lab.pid.cast_signed())) {
+        Some(lab) => anyhow::bail!(
+            "the lab {} is suspended. Resume it with `fg` or `bg` in its terminal, or with `kill -CONT {}`.",
+            lab.name,
+            lab.pid
+        ),
+        None => Ok(()),
+    }
 }
 
 fn warn_of_stale_read() {

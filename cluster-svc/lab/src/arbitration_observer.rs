@@ -16,7 +16,7 @@ use std::{io, mem};
 use cluster_api::Level;
 use cluster_api::codes::win32::ERROR_SUCCESS;
 use cluster_node::arbitration_record::{self, ArbitrationEvent, ArbitrationRecord};
-use wolfden_os::{lease_file, private_files};
+use wolfden_os::{lab_clock, private_files};
 
 use super::lab_state::LabState;
 use super::print_line;
@@ -54,7 +54,7 @@ impl RecordReader {
 
     /// Judges the records that are new, and reports the findings as events of the lab.
     pub(super) fn report_new(&mut self, lab: &LabState) {
-        let now_ms = lease_file::now_ms();
+        let now_ms = lab_clock::system_ms();
         while self.file.read_until(b'\n', &mut self.line).is_ok() && self.line.ends_with(b"\n") {
             if let Ok(record) = serde_json::from_slice(&mem::take(&mut self.line)) {
                 self.observer.observe(record);

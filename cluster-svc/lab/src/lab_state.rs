@@ -19,6 +19,7 @@ use cluster_view::NoticeView;
 use cluster_view::history::Cuts;
 use cluster_view::lab::{EndRequest, LabNodeView, LabView, LinkView};
 use tokio::sync::{Notify, watch};
+use wolfden_os::lab_clock::ClockKeeper;
 
 use super::error::{LabError, NodeFailure};
 use super::lab_dir::LabDir;
@@ -67,6 +68,8 @@ pub(super) struct LabState {
     /// True: the services are to end, all together.
     pub(super) shutdown: watch::Sender<bool>,
     clock: Clock,
+    /// Keeps the clock that the nodes share.
+    pub(super) clock_keeper: ClockKeeper,
 }
 
 /// The part of the lab's state that is behind the lock.
@@ -146,6 +149,7 @@ impl LabState {
             state.members.insert(record.name.clone(), LabNode::new(&folder.path, &record));
         }
         let clock = Clock::start();
+        let clock_keeper = super::node_process::start_clock(&folder.path).map_err(io_error)?;
         Ok(LabState {
             layout: Mutex::new(layout),
             membership_change: tokio::sync::Mutex::new(()),
@@ -167,6 +171,7 @@ impl LabState {
             shutdown: watch::channel(false).0,
             history: HistoryCollector::new(clock),
             clock,
+            clock_keeper,
         })
     }
 
@@ -254,8 +259,11 @@ impl LabState {
     }
 
     fn emit_about(&self, level: Level, text: String, subject: Option<Subject>, change: Option<Change>) {
-        let notice =
-            Notice { subject, change, ..Notice::new(self.clock.now(), level, Component::Cs, format!("Lab: {text}")) };
+        let notice = Notice {
+            subject,
+            change,
+            ..Notice::new(self.clock.wall_time(), level, Component::Cs, format!("Lab: {text}"))
+        };
         // Every cut and repair is announced, before the nodes are told of it.
         self.record_cuts();
         let view = Arc::new(NoticeView::new(&notice, "lab"));

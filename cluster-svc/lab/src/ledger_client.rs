@@ -145,7 +145,7 @@ impl LedgerClient {
             ticks.tick().await;
             let sequence = self.log().acknowledged;
             let receipt = fetch::<LedgerReceipt>(http.post(&self.url).json(&LedgerEntry { client, sequence })).await;
-            self.log().record(clock.now(), receipt.as_ref().map(|receipt| receipt.node.clone()));
+            self.log().record(clock.record_time(), receipt.as_ref().map(|receipt| receipt.node.clone()));
             let Some(LedgerReceipt { process_id, .. }) = receipt else { continue };
             if read_back.process_id != process_id {
                 read_back = ReadBack { process_id, ..ReadBack::default() };

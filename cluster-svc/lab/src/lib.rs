@@ -23,7 +23,6 @@
 //! | `detach` | a lab in the background |
 //! | `node_process` | one node's process: its start and its exit |
 //! | `node_actions` | what can be done to the nodes: stop, kill, freeze |
-//! | `frozen_node_fencing` | kills a frozen node's resources before they fail over |
 //! | `routes`, `proxy`, `event_stream` | the lab's own HTTP server |
 //! | `history` | what ran where and when, from the records of all nodes and the faults that were injected |
 //! | `status_poll` | polls node status and acts on it |
@@ -49,7 +48,6 @@ mod discovery;
 mod emulation;
 mod error;
 mod event_stream;
-mod frozen_node_fencing;
 mod history;
 mod lab_dir;
 mod lab_state;

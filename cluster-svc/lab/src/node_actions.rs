@@ -12,11 +12,10 @@ use cluster_view::history::Process;
 use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
 use rustix::process::Signal;
-use tokio::task::JoinHandle;
 
 use super::lab_state::LabState;
 use super::node_process::{self, LabNode, ServiceProcess, to_pid};
-use super::{frozen_node_fencing, history, print_line, status_poll};
+use super::{history, print_line, status_poll};
 
 /// How often it is checked whether processes have exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -130,7 +129,7 @@ impl LabState {
     }
 
     /// `POST /lab/nodes/{n}/freeze`
-    pub(super) async fn freeze_node(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
+    pub(super) async fn freeze_node(&self, name: &str) -> Result<(), Refusal> {
         self.collect_last_records(name).await;
         self.require_state(name, "running", |member| matches!(member.process, ServiceProcess::Running(_)))?;
         self.record_process(name, Process::Frozen);
@@ -140,7 +139,7 @@ impl LabState {
                 && let Some(id) = member.process_id()
             {
                 member.process = ServiceProcess::Frozen(id);
-                member.signal(Signal::STOP);
+                member.freeze();
             }
             // An application that was just being started has no PID file yet.
             if round == 0 {
@@ -153,10 +152,6 @@ impl LabState {
             name,
             ProcessState::Frozen,
         );
-        let watcher = tokio::spawn(frozen_node_fencing::fence_when_down(Arc::clone(self), name.to_owned()));
-        if let Some(member) = self.state().members.get_mut(name) {
-            member.fencing_task.replace(watcher).inspect(JoinHandle::abort);
-        }
         Ok(())
     }
 

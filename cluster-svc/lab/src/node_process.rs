@@ -15,6 +15,7 @@ use std::time::Duration;
 use cluster_api::Level;
 use cluster_engine::ProcessState;
 use cluster_node::arbitration_record::ArbitrationEvent;
+use cluster_node::lifecycle::process_files::NodeProcess;
 use cluster_node::lifecycle::{fencing, panic_record, process_files};
 use cluster_node::store::identity::FILE_NAME;
 use cluster_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
@@ -25,7 +26,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
+use wolfden_os::lab_clock::{self, ClockKeeper};
 use wolfden_os::private_files;
 
 use super::error::{LabError, NodeFailure};
@@ -56,8 +57,6 @@ pub(super) struct LabNode {
     pub(super) restarts: u32,
     /// It was killed or stopped on purpose and stays down.
     pub(super) is_down_on_purpose: bool,
-    /// The task that fences it while it is frozen.
-    pub(super) fencing_task: Option<JoinHandle<()>>,
     /// The lab has killed its present or last service.
     pub(super) is_killed: bool,
     /// The networks on which its cable is pulled.
@@ -100,7 +99,6 @@ impl LabNode {
             restarts: 0,
             is_down_on_purpose: false,
             is_killed: false,
-            fencing_task: None,
             unplugged: BTreeSet::new(),
             is_share_lost: false,
             has_current_links: true,
@@ -153,6 +151,16 @@ impl LabNode {
         }
     }
 
+    /// Stops every process of the node except its watchdog, which has the role of hardware.
+    pub(super) fn freeze(&self) {
+        self.signal_process_group(Signal::STOP);
+        for process in process_files::live_processes(&self.run_dir()) {
+            if !matches!(process, NodeProcess::Watchdog(_)) {
+                process.signal(Signal::STOP);
+            }
+        }
+    }
+
     /// Signals the service, and the processes that are in its group.
     pub(super) fn signal_process_group(&self, signal: Signal) {
         if let Some(group) = self.process_id().and_then(to_pid) {
@@ -160,6 +168,17 @@ impl LabNode {
             let _ = kill_process_group(group, signal);
         }
     }
+}
+
+/// Starts the clock of the lab in this directory. Its services and watchdogs hold the clock while they wait for a CPU.
+pub(super) fn start_clock(lab_dir: &Path) -> std::io::Result<ClockKeeper> {
+    let file = lab_dir.join("shared").join(".clock");
+    let lab_dir = lab_dir.to_owned();
+    ClockKeeper::start(&file, move || {
+        let node_dirs = std::fs::read_dir(&lab_dir).into_iter().flatten().flatten();
+        let processes = node_dirs.flat_map(|dir| process_files::service_and_watchdog(&dir.path().join("run")));
+        processes.map(NodeProcess::pid).collect()
+    })
 }
 
 pub(super) fn to_pid(process_id: u32) -> Option<Pid> {
@@ -331,6 +350,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     let child = Command::new(program)
         .args(base_args)
         .args(options)
+        .env(lab_clock::VARIABLE, lab.clock_keeper.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(error_file)

@@ -54,7 +54,7 @@ pub fn append(shared_dir: &Path, node: &str, event: ArbitrationEvent) -> io::Res
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened?,
     };
-    let record = ArbitrationRecord { at_ms: wolfden_os::lease_file::now_ms(), node: node.to_owned(), event };
+    let record = ArbitrationRecord { at_ms: wolfden_os::lab_clock::system_ms(), node: node.to_owned(), event };
     let mut line = serde_json::to_vec(&record)?;
     line.push(b'\n');
     // One write, so that the lines of two processes do not mix.

@@ -1,27 +1,32 @@
 //! The only place in the service that reads a clock.
 //!
 //! Engine time is milliseconds since 1970, but it must never jump. So the wall clock is read at the start, and from
-//! then on the monotonic clock counts. Displayed times always follow the wall clock, which can be adjusted and keeps
+//! then on the monotonic clock counts, or in a lab the [`lab_clock`].
+//! Displayed times always follow the wall clock, which can be adjusted and keeps
 //! running during sleep.
 #![expect(clippy::disallowed_methods, reason = "this is the clock")]
 
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use cluster_api::Time;
-use wolfden_os::lease_file;
+use cluster_api::{Millis, Time};
+use wolfden_os::lab_clock;
 
 /// The source of engine time. Copies agree.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
+    /// Engine time at the start.
     start_ms: u64,
+    /// [`lab_clock::now_ms`] at the start.
+    shared_start_ms: u64,
 }
 
 impl Clock {
     /// Starts engine time at the wall-clock time.
     #[must_use]
     pub fn start() -> Clock {
-        Clock { start: Instant::now(), start_ms: wall_time().0 }
+        Clock { start: Instant::now(), start_ms: wall_time().0, shared_start_ms: lab_clock::now_ms() }
     }
 
     /// The wall-clock time, for display. It may jump, so nothing is measured with it.
@@ -47,28 +52,51 @@ impl Clock {
     /// The present time.
     #[must_use]
     pub fn now(&self) -> Time {
-        let elapsed = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Time(self.start_ms.saturating_add(elapsed))
+        Time(self.start_ms + (lab_clock::now_ms() - self.shared_start_ms))
     }
 
-    /// Time since the start.
+    /// The time for records of the history: the wall clock, except that it keeps counting on when that is set back.
+    #[must_use]
+    pub fn record_time(&self) -> Time {
+        /// The most by which the wall clock has been ahead of the monotonic clock, in milliseconds.
+        static MAX_OFFSET_MS: Mutex<u64> = Mutex::new(0);
+        // Read in this order, so that a stall in between cannot increase the offset.
+        let wall_ms = wall_time().0;
+        let system_ms = lab_clock::system_ms();
+        let mut offset_ms = MAX_OFFSET_MS.lock().unwrap_or_else(PoisonError::into_inner);
+        *offset_ms = wall_ms.saturating_sub(system_ms).max(*offset_ms);
+        Time(system_ms + *offset_ms)
+    }
+
+    /// Real time since the start.
     pub(super) fn elapsed(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// The deadline of a timer for `at`; now when `at` has passed.
+    /// The earliest moment at which engine time can reach `at`; now when `at` has passed.
     #[must_use]
     pub fn instant(&self, at: Time) -> tokio::time::Instant {
-        let offset = Duration::from_millis(at.0.saturating_sub(self.start_ms));
-        tokio::time::Instant::from_std(self.start.checked_add(offset).unwrap_or_else(|| self.start + OVERFLOW_DELAY))
+        // Read in this order, so that a stall in between cannot delay the timer.
+        let real_now = tokio::time::Instant::now();
+        real_now + Duration::from_millis(at.since(self.now()).0).min(MAX_TIMER_DELAY)
     }
 
-    /// `at` on the clock that all processes of this computer share, see [`lease_file::now_ms`].
+    /// Like [`tokio::time::timeout`], in engine time. Returns `None` if `future` has not completed within `duration`.
+    pub(super) async fn timeout<T>(&self, duration: Duration, future: impl Future<Output = T>) -> Option<T> {
+        let deadline = self.now() + Millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
+        tokio::pin!(future);
+        while self.now() < deadline {
+            if let Ok(output) = tokio::time::timeout_at(self.instant(deadline), &mut future).await {
+                return Some(output);
+            }
+        }
+        None
+    }
+
+    /// `at` on the clock that all processes of this node share, see [`lab_clock::now_ms`].
     #[must_use]
-    pub(super) fn system_deadline_ms(&self, at: Time) -> u64 {
-        // Read in this order, so that a freeze in between can only shorten the result.
-        let system_now_ms = lease_file::now_ms();
-        system_now_ms.saturating_add(at.0).saturating_sub(self.now().0)
+    pub(super) fn shared_time_ms(&self, at: Time) -> u64 {
+        self.shared_start_ms.saturating_add(at.0).saturating_sub(self.start_ms)
     }
 
     /// Starts measuring the CPU time of the calling thread.
@@ -108,8 +136,13 @@ fn wall_time() -> Time {
     Time(u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX))
 }
 
-/// The delay used for a deadline that overflows `Instant`.
-const OVERFLOW_DELAY: Duration = Duration::from_secs(3600);
+/// The environment variable that passes the lab clock on to a child process; `None` outside a lab.
+pub(crate) fn lab_clock_env() -> Option<(&'static str, &'static std::path::Path)> {
+    Some((lab_clock::VARIABLE, lab_clock::inherited().ok()??.path()))
+}
+
+/// Longer timers are cut to this, so that their deadline cannot overflow `Instant`.
+const MAX_TIMER_DELAY: Duration = Duration::from_secs(3600);
 
 #[cfg(test)]
 mod tests {

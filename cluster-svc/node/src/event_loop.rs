@@ -7,7 +7,9 @@
 //! What monitors report about resources has an inbox of its own. It can come by the thousand, and heartbeats and requests
 //! for a lease must not wait behind it.
 
+mod apply_thread;
 mod client_requests;
+mod delays;
 mod input;
 mod monitor_events;
 mod online_queue;
@@ -26,7 +28,7 @@ use std::time::Duration;
 use clusreg::VecSet;
 use clusreg::store::StoreError;
 use cluster_api::call::{EntryPoint, Status};
-use cluster_api::{Guid, Millis, NodeId, Time};
+use cluster_api::{Guid, NodeId, Time};
 use cluster_engine::Engine;
 use cluster_engine::{DeviceRecord, Effect, Event};
 use cluster_engine::{Lineage, Notice};
@@ -52,7 +54,9 @@ use super::security::tls::Tls;
 use super::store::Store;
 use super::store::identity::Identity;
 use super::witness::{AcquireRequest, Location, PollRequest, Witness, WitnessOutput};
+pub(super) use apply_thread::ApplyThread;
 use client_requests::{PendingRequests, ReplyTo};
+use delays::ClockReadings;
 pub use input::{Input, ResourceTypeRef};
 use online_queue::OnlineQueue;
 use storage_watch::StorageWatch;
@@ -65,8 +69,6 @@ pub(super) const REPORT_INBOX_CAPACITY: usize = 8 * 1024;
 const INPUTS_PER_TURN: usize = 64;
 /// How often the drivers gossip about their processes.
 const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
-/// The engine is notified when the wall clock differs from its own by at least this much.
-const CLOCK_JUMP_THRESHOLD: Millis = Millis(1_000);
 /// A timer never fires sooner than this, so that an engine that is always due cannot spin.
 const MIN_TIMER_DELAY: Duration = Duration::from_millis(1);
 
@@ -98,6 +100,8 @@ pub enum NodeError {
     EnginePanicked,
     #[error("a monitor does not end although it was killed")]
     MonitorSurvivedKill,
+    #[error("the watchdog cannot be started, so this node must not run resources: {0}")]
+    NoWatchdog(std::io::Error),
     /// The engine shut the node down gracefully ([`Effect::Fatal`]), for example after a hang.
     #[error("{reason}")]
     StoppedByEngine { reason: String },
@@ -143,6 +147,7 @@ pub(super) struct NodeParts {
     pub(super) engine: Engine,
     pub(super) clock: Clock,
     pub(super) store: Store,
+    pub(super) apply_thread: ApplyThread,
     pub(super) witness: Witness,
     pub(super) peers: Peers,
     pub(super) peer_table: Arc<PeerTable>,
@@ -173,7 +178,12 @@ pub(super) struct Node {
     /// Requests and reports of this turn, batched into one engine step.
     batch: Vec<Event>,
     online_queue: OnlineQueue<Effect>,
+    /// The last write batch that was reported to the engine as durable.
     persisted: u64,
+    /// When the engine was last given the wall-clock time.
+    clock_readings: ClockReadings,
+    /// The deadline that the engine set in its last step.
+    step_due_at: Option<Time>,
     visible: Option<VisibleState>,
     monitor_changes: u64,
     /// The node addresses in the replicated state that have been passed to `peers`.
@@ -207,8 +217,12 @@ impl Node {
             // Which node listens at which is unknown; one that is reached by mistake says so.
             parts.identity.extra_peers.iter().for_each(|extra| parts.peers.add_address(*node, extra));
         }
+        // A new engine takes its own time for the wall-clock time.
+        let started_at = parts.engine.clock();
         Node {
             parts,
+            clock_readings: ClockReadings { engine: started_at, wall: started_at },
+            step_due_at: None,
             clients: PendingRequests::default(),
             // From its first step on, the engine lets no witness vote that the nodes have not confirmed.
             follow_ups: VecDeque::from([Event::WitnessReach { reports: Default::default() }]),
@@ -276,16 +290,17 @@ impl Node {
         let mut cpu_timer = self.parts.clock.cpu_timer();
         loop {
             self.parts.load_stats.record_busy(cpu_timer.lap());
+            self.check_clock_jump();
             // After the process was suspended, tick first: an expired lease must be noticed before old messages are
             // read.
             let is_due = self.next_deadline().is_some_and(|at| at <= self.parts.clock.now());
             if is_due || !self.batch.is_empty() {
                 self.step(Event::Tick);
             }
+            self.report_completed_writes();
             if let Some(error) = self.fatal_error.take() {
                 return Err(error);
             }
-            self.parts.monitors.publish_leases(&self.parts.engine);
             if phase != self.phase {
                 phase = self.phase;
                 let Some(timeout) = self.enter_phase(phase) else { break };
@@ -308,7 +323,10 @@ impl Node {
                     if changed.is_err() {
                         return Err(NodeError::StoreThreadEnded);
                     }
-                    self.on_persisted(current.persisted);
+                    self.check_slow_flush(current.flush_time);
+                }
+                result = self.parts.apply_thread.next_result() => {
+                    self.parts.engine.add_prepared(result.ok_or(NodeError::EnginePanicked)?);
                 }
                 input = inbox.recv(), if self.parts.store.has_capacity() => {
                     self.handle_inputs(input.ok_or(NodeError::InboxClosed)?, inbox).await;
@@ -343,8 +361,15 @@ impl Node {
         tokio::task::yield_now().await;
     }
 
-    fn on_persisted(&mut self, n: u64) {
-        if n > self.persisted {
+    /// Reports the write batches that are durable and whose entries have been applied ahead.
+    fn report_completed_writes(&mut self) {
+        while self.fatal_error.is_none() {
+            let NodeParts { apply_thread, engine, store, .. } = &mut self.parts;
+            apply_thread.submit(engine, store.last_submitted());
+            let n = apply_thread.completed().min(store.progress.borrow().persisted);
+            if n <= self.persisted {
+                return;
+            }
             self.persisted = n;
             self.step(Event::Persisted { n });
         }
@@ -444,6 +469,7 @@ impl Node {
                 return;
             }
             let now = self.parts.clock.now();
+            self.check_late_step(now);
             let recorded = self.parts.recorder.is_some().then(|| event.clone());
             let engine = &mut self.parts.engine;
             let result = catch_unwind(AssertUnwindSafe(|| engine.step(now, event)));
@@ -461,7 +487,11 @@ impl Node {
                 self.execute_or_queue(effect, now);
             }
             self.send_online_calls(now);
+            if let Err(error) = self.parts.monitors.publish_fence_deadlines(&self.parts.engine) {
+                self.fatal_error = Some(NodeError::NoWatchdog(error));
+            }
         }
+        self.step_due_at = self.parts.engine.next_deadline();
         self.publish_changes();
     }
 
@@ -631,14 +661,6 @@ impl Node {
         self.parts.changed.send_modify(|count| *count += 1);
     }
 
-    /// Notifies the engine when the wall clock was set, or advanced while the computer slept.
-    fn check_clock_jump(&mut self) {
-        let wall_time = self.parts.clock.wall_time();
-        if wall_time.abs_diff(self.parts.engine.clock()) >= CLOCK_JUMP_THRESHOLD {
-            self.step(Event::Clock { wall_time });
-        }
-    }
-
     /// Notifies the engine of the time zone, and when daylight saving time begins or ends.
     fn check_utc_offset(&mut self) {
         let minutes = self.parts.clock.utc_offset_minutes();
@@ -674,7 +696,9 @@ impl Node {
     }
 
     fn on_gossip_tick(&mut self) {
-        self.check_clock_jump();
+        if let Err(error) = self.parts.monitors.watchdog.restart_if_exited() {
+            self.fatal_error = Some(NodeError::NoWatchdog(error));
+        }
         self.check_utc_offset();
         self.check_cables();
         self.update_own_status();

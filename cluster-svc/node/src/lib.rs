@@ -38,6 +38,7 @@ mod node_handle;
 pub mod security;
 pub mod shared_storage;
 pub mod store;
+pub mod watchdog;
 pub mod wine;
 mod witness;
 

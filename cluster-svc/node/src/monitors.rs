@@ -4,8 +4,8 @@
 
 pub(crate) mod change_notifications;
 pub(crate) mod checkpoint_changes;
+mod fence_deadlines;
 mod generic_service_monitor_selection;
-mod guard_leases;
 pub mod library_findings;
 mod monitor_index;
 pub(crate) mod process;
@@ -28,6 +28,7 @@ use super::event_loop::{Input, ResourceTypeRef};
 use super::lifecycle::fencing::ServiceLock;
 use super::monitors::generic_service_monitor_selection::ServiceMonitorSelector;
 use super::monitors::process::{EventSink, MonitorConfig, MonitorProcess, MonitorProgram};
+use super::watchdog::Watchdog;
 use super::wine::error::WineError;
 use super::wine::host_selection::{HostingError, MonitorHost, MonitorKind, WineHosting};
 use super::wine::session::{self, WineSession, WineSessionConfig};
@@ -68,13 +69,16 @@ pub(super) struct Monitors {
     next_incarnation: u64,
     next_request: u64,
     changes: u64,
-    /// The end of the node's lease when the guards were last told of it.
-    published_lease: Option<Time>,
+    pub(super) watchdog: Watchdog,
+    /// The node's fence deadline when the watchdog was last updated; `None` if there are new processes to watch.
+    published_deadline: Option<Time>,
 }
 
 struct RunningMonitor {
     process: MonitorProcess,
     culprit: Option<(Guid, String)>,
+    /// It has been sent an Online call.
+    has_run_resources: bool,
 }
 
 struct PendingControl {
@@ -110,6 +114,8 @@ impl Requester {
 pub(super) struct LostMonitor {
     /// The resource and the call that it was killed for.
     pub(super) culprit: Option<(Guid, String)>,
+    /// The watchdog has killed it.
+    pub(super) is_fenced: bool,
     /// Its process.
     pub(super) process_id: u32,
     /// What was open there.
@@ -144,11 +150,12 @@ impl Monitors {
         inbox: mpsc::Sender<Input>,
         report_inbox: mpsc::Sender<Input>,
         state_changed: watch::Receiver<u64>,
-    ) -> Monitors {
+    ) -> io::Result<Monitors> {
+        let watchdog = Watchdog::start(&config)?;
         session::listen_for_start_requests(&config.run_dir, inbox.clone(), &config.log);
         let wine = WineHosting::new(config.executable.clone(), config.wine_prefix.clone());
         let services = ServiceMonitorSelector::new(config.shared_dir.clone());
-        Monitors {
+        Ok(Monitors {
             config,
             service_lock,
             inbox,
@@ -166,8 +173,9 @@ impl Monitors {
             next_incarnation: 1,
             next_request: 1,
             changes: 0,
-            published_lease: None,
-        }
+            watchdog,
+            published_deadline: None,
+        })
     }
 
     /// Carries out a call of the engine. The monitor is started when it is not there. `hive` has the properties of the resource.
@@ -229,12 +237,16 @@ impl Monitors {
             | EntryPoint::Cancel
             | EntryPoint::CheckDrain => {}
         }
+        let is_online = entry == EntryPoint::Online;
         self.get_or_start(host).map_err(CallError::NoMonitor)?.send(ToMonitor::Call {
             resource,
             generation,
             entry,
             arguments,
         });
+        if is_online {
+            self.start_watching(host);
+        }
         Ok(())
     }
 
@@ -479,7 +491,8 @@ impl Monitors {
             };
             control.requester.respond(Err(error));
         }
-        Some(LostMonitor { culprit: running.culprit, process_id: running.process.process_id, resources })
+        let is_fenced = self.watchdog.is_fenced(&running.process.tree);
+        Some(LostMonitor { culprit: running.culprit, is_fenced, process_id: running.process.process_id, resources })
     }
 
     /// A counter that is incremented whenever the result of [`Monitors::list`] may have changed.
@@ -568,7 +581,8 @@ impl Monitors {
                 host.key, process.process_id
             );
             self.config.log.info("RHS", text);
-            self.running.insert(host, RunningMonitor { process, culprit: None });
+            self.running.insert(host, RunningMonitor { process, culprit: None, has_run_resources: false });
+            self.published_deadline = None;
             self.changes += 1;
         }
         match self.running.get(&host) {
@@ -600,6 +614,7 @@ impl Monitors {
             .and_then(|(lock, file)| WineSession::start(wine_config.clone(), lock, file, self.inbox.clone()));
         let session = started.map_err(MonitorStartError::WineSession)?;
         self.wine_session = Some(session.clone());
+        self.published_deadline = None;
         Ok((wine_config, session))
     }
 }

@@ -23,19 +23,22 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
 use clusreg::store::StoreError;
+use cluster_api::Millis;
 use cluster_engine::replica::{RaftSnapshot, StoredState, StoredStateError, VoterId, Write};
 use cluster_engine::state::{ClusterState, FunctionalLevel};
 use tokio::sync::{oneshot, watch};
 
+use super::clock::Clock;
 use super::log::LogWriter;
 use super::store::identity::Identity;
 use super::store::journal::Journal;
 use super::store::registry_export::{ExportSource, RegistryExporter};
 
-/// How many writes may wait for the disk before the node takes no more events.
-pub const MAX_PENDING_WRITES: u64 = 256;
+/// How many writes may wait for the disk before the node takes no more events. A leader sends a follower that
+/// has fallen behind about ten a second, so this is reached only if a flush takes more than a minute.
+pub const MAX_PENDING_WRITES: u64 = 1024;
 /// How many waiting writes share one flush.
-const MAX_WRITES_PER_FLUSH: usize = 64;
+const MAX_WRITES_PER_FLUSH: usize = 1024;
 /// How often opening a locked store is retried.
 const LOCK_RETRIES: u32 = 50;
 /// The pause between two tries.
@@ -172,6 +175,8 @@ impl StoreFile {
 pub struct StoreProgress {
     /// Everything up to this number is durable.
     pub persisted: u64,
+    /// How long the last writes and their flush took.
+    pub flush_time: Millis,
     /// The store accepts no more writes. The node must stop at once: it can no longer persist anything.
     pub failure: Option<Arc<StoreError>>,
 }
@@ -247,6 +252,12 @@ impl Store {
         }
     }
 
+    /// The number of the last batch that was queued.
+    #[must_use]
+    pub fn last_submitted(&self) -> u64 {
+        self.last_submitted
+    }
+
     /// False when the write queue is full and the node should stop taking events until it has room.
     #[must_use]
     pub fn has_capacity(&self) -> bool {
@@ -270,7 +281,9 @@ fn run_writer(
     log: &LogWriter,
     exporter: &RegistryExporter,
 ) -> Result<(), StoreError> {
+    let clock = Clock::start();
     while let Ok(first) = queue.recv() {
+        let started_at = clock.now();
         let mut last_sequence = None;
         let mut export = None;
         for job in std::iter::once(first).chain(queue.try_iter().take(MAX_WRITES_PER_FLUSH)) {
@@ -298,7 +311,10 @@ fn run_writer(
         }
         if let Some(last_sequence) = last_sequence {
             file.flush()?;
-            progress.send_modify(|progress| progress.persisted = last_sequence);
+            progress.send_modify(|progress| {
+                progress.persisted = last_sequence;
+                progress.flush_time = clock.now().since(started_at);
+            });
         }
         if let Some(latest) = export {
             exporter.write(latest);

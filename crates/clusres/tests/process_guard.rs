@@ -9,7 +9,6 @@ use std::process::{Child, Command, Stdio};
 use common::{GUARD, TestCluster, eventually, is_group_alive, kill, kill_group, read_pid};
 use rustix::process::Pid;
 use test_requirements::requires;
-use wolfden_os::lease_file::{self, LeaseWriter};
 
 /// The exit codes of a guard, which are those of a shell.
 const EXIT_USAGE: i32 = 64;
@@ -189,46 +188,6 @@ fn killing_the_process_group_is_reported_as_sigkill() {
     let (monitor, group) = spawn_process_tree(&cluster);
     kill_group(group);
     assert_eq!(monitor.wait(), Some(EXIT_SIGKILL));
-}
-
-/// The monitor stays connected and silent, as a frozen one does.
-#[test]
-fn a_program_and_its_daemons_end_with_the_lease() {
-    let daemon = common::build_daemon().display().to_string();
-    // A program that runs, and a script that has left its daemon to the guard.
-    for rest in ["sleep 600", "true"] {
-        let cluster = TestCluster::new();
-        let (lease, inherited) = LeaseWriter::create().expect("created");
-        lease.set_deadline(lease_file::now_ms() + 600_000).expect("written");
-        let guard = Command::new(GUARD)
-            .args(["guard", "--keep", "--pid-file"])
-            .arg(cluster.path("a.pgid"))
-            .args(["--", "sh", "-c", &format!("'{daemon}' '{}'; {rest}", cluster.path("daemon").display())])
-            .envs([inherited.variable()])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn();
-        let mut guard = Monitor(guard.expect("the guard exists"));
-        let daemon = common::wait_for_pid(&cluster.path("daemon"));
-        assert!(common::is_process_alive(daemon));
-        lease.set_deadline(lease_file::now_ms()).expect("written");
-        eventually("the daemon is dead", || !common::is_process_alive(daemon));
-        let output = std::io::read_to_string(guard.0.stderr.take().expect("piped")).expect("text");
-        assert!(output.contains("the lease of this node ran out"), "{output}");
-    }
-}
-
-/// A script's Terminate is called after the lease has ended.
-#[test]
-fn a_program_started_without_a_lease_gets_limited_time() {
-    let cluster = TestCluster::new();
-    let (_lease, inherited) = LeaseWriter::create().expect("created");
-    let mut command = Command::new(GUARD);
-    command.args(["run", "--pid-file"]).arg(cluster.path("a.pgid")).envs([inherited.variable()]);
-    let output = command.args(["--", "sh", "-c", "sleep 0.2; echo cleaned; sleep 60"]).output().expect("exits");
-    assert_eq!(output.status.code(), Some(EXIT_SIGKILL));
-    assert!(output.stdout.starts_with(b"cleaned\n"), "{output:?}");
 }
 
 fn parent_of(process: Pid) -> Pid {

@@ -9,7 +9,7 @@ use crate::device::{DeviceAnswer, DeviceRequest, Initiator};
 use crate::fields::{for_enum, for_struct};
 
 /// Raised with every change to the types here or in [`crate::device`]. A library does not reply to another version.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 
 /// A command, with the version of its sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +69,8 @@ pub enum Report {
     Type {
         name: String,
         is_quorum_capable: bool,
+        /// Its resource class is storage.
+        is_storage: bool,
     },
     Opened {
         instance: u64,
@@ -123,7 +125,7 @@ for_enum!(Command {
 for_enum!(Entry { Arbitrate {}, Release {}, Online {}, Offline {}, Terminate {} });
 for_enum!(Outcome { Elapsed {}, Answered { answer }, Unreachable {}, TimedOut {} });
 for_enum!(Report {
-    Type { name, is_quorum_capable },
+    Type { name, is_quorum_capable, is_storage },
     Opened { instance },
     Refused { text },
     Sleeps { wait, ms },

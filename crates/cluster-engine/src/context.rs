@@ -7,6 +7,7 @@ use clusreg::{SharedMap, VecMap};
 use cluster_api::{Level, Millis, NodeId, Time};
 
 use crate::config::{ApplyMode, EngineConfig, EngineSabotage};
+use crate::consensus::prepared_entries::PreparedEntry;
 use crate::replica::{Payload, VoterId};
 use crate::state::{Applied, ClusterState, Node, NodeState};
 use crate::{Component, Notice, ReachReports};
@@ -150,15 +151,24 @@ impl Context {
     }
 
     /// Applies a committed entry. If the entry or the resulting functional level is too new for this program, drops the
-    /// state and returns `None`.
-    pub(crate) fn apply(&mut self, index: u64, payload: Payload) -> Option<Arc<Applied>> {
+    /// state and returns `None`. `prepared` is the entry's result, if another thread has computed it.
+    pub(crate) fn apply(
+        &mut self,
+        index: u64,
+        payload: Payload,
+        prepared: Option<PreparedEntry>,
+    ) -> Option<Arc<Applied>> {
         let state = self.state.as_mut()?;
         let stamp = state.at;
-        let applied = match &self.apply_mode {
-            ApplyMode::Normal | ApplyMode::Traced => {
+        let applied = match (prepared, &self.apply_mode) {
+            (Some(prepared), _) => {
+                *state = prepared.state;
+                Some(Arc::new(prepared.applied))
+            }
+            (None, ApplyMode::Normal | ApplyMode::Traced) => {
                 Arc::make_mut(state).apply_payload(index, &payload, true).map(Arc::new)
             }
-            ApplyMode::Shared(cache) => cache.apply(state, index, payload),
+            (None, ApplyMode::Shared(cache)) => cache.apply(state, index, payload),
         };
         if self.config.sabotage.diverge_at == Some(index) && self.config.node == NodeId(2) {
             Arc::make_mut(state).at.0 -= 1;

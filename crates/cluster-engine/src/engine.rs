@@ -17,17 +17,18 @@ use cluster_api::{Guid, Level, Millis, NodeId, Time};
 use crate::config::{ApplyMode, EngineConfig};
 use crate::consensus::Consensus;
 use crate::consensus::clock::{TickOutcome, Ticker};
+use crate::consensus::prepared_entries::{ApplyJob, PreparedEntries};
 use crate::consensus::proposals::PendingRequests;
 use crate::consensus::reads::Reads;
 use crate::consensus::replicas::Replicas;
 use crate::consensus::snapshot::Snapshots;
 use crate::context::Context;
 use crate::event::{Effect, Event, PeerBody, PeerMessage};
-use crate::executor::monitor_loss::MonitorLoss;
+use crate::executor::monitor_loss::{ExitReason, MonitorLoss};
 use crate::executor::{Executor, RunPermit};
 use crate::membership::grace_period::{DeviceRecord, PollResult};
 use crate::membership::lease::Contact;
-use crate::membership::{Admission, Membership, hang_detection, local_node};
+use crate::membership::{Admission, Membership, hang_detection, local_node, terminate_grace};
 use crate::outbox::Outbox;
 use crate::replica::{Payload, ReplicaError, ReplicaOutput, StoredState, VoterId};
 use crate::state::{Applied, ClusterState, ResourceState, Update};
@@ -46,6 +47,7 @@ pub struct Engine {
     requests: PendingRequests,
     reads: Reads,
     snapshots: Snapshots,
+    prepared: PreparedEntries,
     membership: Membership,
     arbiter: Arbiter,
     executor: Executor,
@@ -78,6 +80,7 @@ impl Engine {
             requests: PendingRequests::new(config.node, config.incarnation),
             reads: Reads::default(),
             snapshots: Snapshots::default(),
+            prepared: PreparedEntries::default(),
             membership,
             arbiter: Arbiter::default(),
             executor: Executor::default(),
@@ -130,6 +133,22 @@ impl Engine {
             self.executor.next_deadline(),
         ];
         Some(others.into_iter().flatten().fold(next, Time::min).max(now + Millis(1)))
+    }
+
+    /// The log entries that have not been applied or prepared yet, as a job for another thread; `None` if there are none.
+    ///
+    /// Pass the job's result to [`Engine::add_prepared`] before taking the next job, and before reporting
+    /// [`Event::Persisted`] for its entries. That shortens the step that commits them, and changes no effect.
+    pub fn next_apply_job(&mut self) -> Option<ApplyJob> {
+        if !self.has_state() {
+            return None;
+        }
+        self.prepared.next_job(self.cx.snapshot(), self.consensus.replicas().own())
+    }
+
+    /// Keeps the result of [`Engine::next_apply_job`] until its entries are committed.
+    pub fn add_prepared(&mut self, results: PreparedEntries) {
+        self.prepared.append(results);
     }
 
     /// Makes `node` the leader, if this node leads and `node` has a vote. Lets tests check that no result depends on
@@ -270,6 +289,22 @@ impl Engine {
         self.membership.local().monitor_lease(&self.cx, monitor, self.runs_until())
     }
 
+    /// When the node's watchdog must kill a monitor and everything that it has started: half the fence margin after the
+    /// monitor's right to run resources ends. It is in the past if this node never had that right.
+    #[must_use]
+    pub fn fence_deadline(&self, monitor: MonitorKey) -> Time {
+        // A new lease does not postpone the deadline until the resources of the old one have stopped.
+        let right_ends_at = self.membership.local().lapsed_at().or_else(|| self.runs_until());
+        right_ends_at
+            .map_or(Time(0), |at| at + self.isolation_period(monitor) + terminate_grace(self.cx.grace_timeout()))
+    }
+
+    /// The monitors that may still run a resource although this node has lost its lease and its grace.
+    #[must_use]
+    pub fn monitors_running_without_lease(&self) -> VecSet<MonitorKey> {
+        if self.membership.local().keeps_running() { VecSet::new() } else { self.executor.active_monitors() }
+    }
+
     /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource has its own monitor, which
     /// also outlives a service that crashes.
     #[must_use]
@@ -349,10 +384,15 @@ impl Engine {
             }
             Event::Resource { resource, generation, status } => self.on_resource_status(resource, generation, status),
             Event::MonitorLost { monitor, culprit, text } => {
-                self.on_monitor_lost(&MonitorLoss { monitor, only: None, culprit, has_crashed: false, text });
+                let reason = ExitReason::Failed { culprit, has_crashed: false, text };
+                self.on_monitor_lost(&MonitorLoss { monitor, only: None, reason });
             }
             Event::MonitorPartLost { monitor, resources, culprit, has_crashed, text } => {
-                self.on_monitor_lost(&MonitorLoss { monitor, only: Some(resources), culprit, has_crashed, text });
+                let reason = ExitReason::Failed { culprit, has_crashed, text };
+                self.on_monitor_lost(&MonitorLoss { monitor, only: Some(resources), reason });
+            }
+            Event::MonitorFenced { monitor, resources } => {
+                self.on_monitor_lost(&MonitorLoss { monitor, only: resources, reason: ExitReason::Fenced });
             }
             Event::MonitorHung { monitor, culprit } => self.out.push(Effect::KillMonitor { monitor, culprit }),
             Event::QuorumResourceLost { resource } => {
@@ -432,6 +472,9 @@ impl Engine {
             return self
                 .with_arbiter(|arbiter, env| arbiter.on_quorum_call_returned(env, resource, generation, &status));
         }
+        if matches!(status, Status::Terminated | Status::Closed) {
+            self.with_arbiter(|arbiter, env| arbiter.on_instance_ended(env, resource));
+        }
         let is_terminating =
             || self.state().resources.get(&resource).is_some_and(|current| current.state == ResourceState::Terminating);
         // Terminations caused by a lease lapse are covered by one report for the whole node.
@@ -446,7 +489,10 @@ impl Engine {
         // A quorum device that the dead monitor defended is lost.
         let quorum_resource = self.state().quorum.witness.as_ref().map(|witness| witness.resource);
         if let Some(resource) = quorum_resource.filter(|resource| self.executor.was_in_lost_monitor(*resource, loss)) {
-            self.with_arbiter(|arbiter, env| arbiter.on_quorum_resource_lost(env, resource));
+            self.with_arbiter(|arbiter, env| match loss.reason {
+                ExitReason::Fenced => arbiter.on_instance_ended(env, resource),
+                ExitReason::Failed { .. } => arbiter.on_quorum_resource_lost(env, resource),
+            });
         }
         self.requests.add_all(self.executor.on_monitor_lost(&self.cx, loss));
     }
@@ -613,7 +659,7 @@ impl Engine {
                         self.send(to, PeerBody::Raft(message));
                     }
                 }
-                ReplicaOutput::Committed { index, payload, .. } => self.on_committed(index, payload),
+                ReplicaOutput::Committed { index, term, payload } => self.on_committed(index, term, payload),
                 ReplicaOutput::Restored(snapshot) => self.on_snapshot_restored(&snapshot.data),
                 ReplicaOutput::Role { term, leader, is_leader } => self.on_role_changed(term, leader, is_leader),
                 ReplicaOutput::ReadReady { context, index } => {
@@ -652,7 +698,7 @@ impl Engine {
         }
     }
 
-    fn on_committed(&mut self, index: u64, payload: Payload) {
+    fn on_committed(&mut self, index: u64, term: u64, payload: Payload) {
         if !self.has_state() {
             return;
         }
@@ -660,7 +706,8 @@ impl Engine {
         if matches!(&payload, Payload::Voters(next) if next.voters != self.state().quorum.voters.voters) {
             self.membership.on_vote_change(index);
         }
-        let Some(applied) = self.cx.apply(index, payload) else { return self.stop_outdated() };
+        let prepared = self.prepared.take(index, term, &payload);
+        let Some(applied) = self.cx.apply(index, payload, prepared) else { return self.stop_outdated() };
         let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } = &*applied;
         self.out.extend(updates.iter().cloned().map(Effect::Updated));
         self.out.extend(notices.iter().cloned().map(Effect::Notice));

@@ -160,6 +160,12 @@ pub enum Event {
     },
     /// What the nodes have seen of the quorum device. Until the first such event all are taken to reach the same one.
     WitnessReach { reports: ReachReports },
+    /// The watchdog killed a monitor at its [`fence_deadline`](crate::Engine::fence_deadline). No resource is to blame.
+    MonitorFenced {
+        monitor: MonitorKey,
+        /// The resources in the process that was killed; `None` for all of the monitor's resources.
+        resources: Option<Vec<Guid>>,
+    },
 }
 
 /// Something to do. Effects of one step are carried out in order.

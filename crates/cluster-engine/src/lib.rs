@@ -43,6 +43,7 @@ mod witness;
 pub mod wording;
 
 pub use config::{ApplyMode, EngineConfig, EngineSabotage};
+pub use consensus::prepared_entries::{ApplyJob, PreparedEntries};
 pub use consensus::proposals::CLIENT_TIMEOUT;
 pub use consensus::shared_apply_cache::SharedApplyCache;
 pub use engine::Engine;

@@ -164,6 +164,8 @@ pub struct Machine {
     pub lineage: Lineage,
     /// Maximum extra write latency, ms.
     pub extra_disk_latency_ms: u64,
+    /// The time for which a check of the watchdog has been scheduled.
+    pub(crate) next_watchdog_check: Option<Time>,
     /// Writes fail; the first failure stops the service.
     pub disk_fails: bool,
     /// The (term, commit) reported to the engine as durable.
@@ -243,6 +245,7 @@ impl Machine {
             stopped: false,
             lineage: Lineage::default(),
             extra_disk_latency_ms: 0,
+            next_watchdog_check: None,
             disk_fails: false,
             confirmed: (0, 0),
             recorded_commit: 0,

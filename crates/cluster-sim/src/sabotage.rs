@@ -27,6 +27,8 @@ pub struct Sabotage {
     pub terminate_report_lost: bool,
     /// A monitor reports Online at once, before the resource is.
     pub online_too_soon: bool,
+    /// No watchdog kills a monitor whose resources outlive the node's lease.
+    pub no_watchdog: bool,
     /// An Online call runs on another machine that is not a possible owner, if there is one.
     pub calls_misrouted: bool,
     /// Replies to clients are lost.

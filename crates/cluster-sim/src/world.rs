@@ -144,6 +144,8 @@ pub struct World {
     pub force_count: u64,
     /// Whenever a service starts, the clock of its machine may be years off.
     pub wrong_clocks: bool,
+    /// The disks are slow, and no other fault is injected.
+    pub(crate) is_slowness_the_only_fault: bool,
     /// The cluster is built; sabotage that would break setup now applies.
     pub is_setup_done: bool,
     /// The only fault is machines dying one by one.
@@ -240,6 +242,7 @@ impl World {
             running_version: 0,
             force_count: 0,
             wrong_clocks: false,
+            is_slowness_the_only_fault: false,
             is_setup_done: false,
             rolling_crashes: false,
             sabotage,

@@ -67,6 +67,7 @@ storms! {
     invariants_hold_when_survivors_need_the_witness: WitnessSurvival,
     invariants_hold_with_splits_and_a_stalled_witness_host: SplitBrain,
     invariants_hold_with_random_admin_commands: Administering,
+    invariants_hold_with_slow_disks: SlowDisks,
 }
 
 /// Seeds that failed once, each with the bug that it found.

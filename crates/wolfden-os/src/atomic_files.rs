@@ -43,11 +43,24 @@ fn write_and_rename(path: &Path, content: &[u8], sync: impl FnOnce(&File) -> io:
 /// # Errors
 /// File system errors; the file was then either not published or may not be durable.
 pub fn publish_new(path: &Path, content: &[u8]) -> io::Result<bool> {
-    let temporary = write_temporary(path, content, File::sync_all)?;
-    let linked = fs::hard_link(&temporary, path);
-    let _ = fs::remove_file(&temporary);
+    let is_published = link_new(&write_temporary(path, content, File::sync_all)?, path)?;
+    if is_published {
+        sync_parent_dir(path)?;
+    }
+    Ok(is_published)
+}
+
+/// Like [`publish_new`], but does not wait for the disk. After a power failure the file may be missing or empty.
+pub fn publish_new_without_sync(path: &Path, content: &[u8]) -> io::Result<bool> {
+    link_new(&write_temporary(path, content, |_| Ok(()))?, path)
+}
+
+/// Moves `temporary` to `path`, or removes it and returns false if `path` exists.
+fn link_new(temporary: &Path, path: &Path) -> io::Result<bool> {
+    let linked = fs::hard_link(temporary, path);
+    let _ = fs::remove_file(temporary);
     match linked {
-        Ok(()) => sync_parent_dir(path).map(|()| true),
+        Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
         Err(error) => Err(error),
     }

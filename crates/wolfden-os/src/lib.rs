@@ -1,6 +1,6 @@
 //! What Wolfden's programs need from a Unix system beyond the standard library: owner-only files, atomic replacement,
-//! file locks, shared deadlines, process identity, random numbers, and admission control for listeners, which
-//! alone builds for Windows too.
+//! file locks, process identity, random numbers, the lab clock, and admission control for listeners. Only the last
+//! two build for Windows too.
 //!
 //! It knows nothing of clusters and depends on none of our other crates.
 #![forbid(unsafe_code)]
@@ -8,8 +8,7 @@
 pub mod admission;
 #[cfg(unix)]
 pub mod atomic_files;
-#[cfg(unix)]
-pub mod lease_file;
+pub mod lab_clock;
 #[cfg(unix)]
 pub mod private_files;
 #[cfg(unix)]

@@ -80,6 +80,19 @@ pub fn is_frozen(pid: i32) -> bool {
     ProcStat::read(pid).is_some_and(|stat| stat.is_frozen)
 }
 
+/// The CPU time of a process's main thread in milliseconds, if that thread is running or waiting for a CPU.
+#[must_use]
+pub fn cpu_ms_if_runnable(pid: i32) -> Option<u64> {
+    let stat = fs::read_to_string(format!("/proc/{pid}/task/{pid}/stat")).ok()?;
+    if !stat.rsplit_once(") ")?.1.starts_with('R') {
+        return None;
+    }
+    let statistics = fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?;
+    let nanoseconds: u64 = statistics.split(' ').next()?.parse().ok()?;
+    // A kernel that does not collect these statistics reports 0.
+    (nanoseconds > 0).then_some(nanoseconds / 1_000_000)
+}
+
 /// The command line of a process, with the program first.
 #[must_use]
 pub fn arguments(pid: i32) -> Vec<String> {

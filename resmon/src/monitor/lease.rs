@@ -4,6 +4,9 @@
 //! about to start. So the monitor requests a renewal every [`LEASE_PING_MS`](crate::protocol::LEASE_PING_MS) and the
 //! service responds with a duration. The lease runs from the time of the *request*, so a delayed response cannot extend
 //! it. A monitor with nothing to do gives its lease up and asks for none. Times are milliseconds on the monitor's clock, which this module never reads.
+//!
+//! This gives resources the chance to terminate in an orderly way. Safety does not depend on it: the node's watchdog kills
+//! the monitor shortly after the lease has ended.
 #![forbid(unsafe_code)]
 
 /// A service that has never granted a lease counts as frozen or gone after this long without a response, in
@@ -13,6 +16,10 @@ pub(crate) const DEFAULT_SILENCE_TIMEOUT_MS: u64 = 2_000;
 /// Lower bound of the silence timeout, in milliseconds: about ten unanswered pings. A lease first granted shortly
 /// before its end does not show how long leases are.
 pub(crate) const MIN_SILENCE_TIMEOUT_MS: u64 = 1_000;
+
+/// The service counts as unresponsive only after this many requests in a row without a response. A monitor that was stopped,
+/// for example at a breakpoint, has made no requests, so it asks before it gives anything up.
+const MIN_UNANSWERED_REQUESTS: u32 = 3;
 
 /// The state of the lease at a given time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,9 +45,24 @@ pub(crate) struct Lease {
     length_ms: Option<u64>,
     /// The expiry has already been returned by [`Lease::take_expiry`].
     is_expiry_reported: bool,
+    /// The requests since the last response.
+    unanswered_requests: u32,
 }
 
 impl Lease {
+    pub(crate) fn on_request(&mut self) {
+        self.unanswered_requests = self.unanswered_requests.saturating_add(1);
+    }
+
+    pub(crate) fn is_service_unresponsive(&self) -> bool {
+        self.unanswered_requests >= MIN_UNANSWERED_REQUESTS
+    }
+
+    /// Whether the newest response has ended the lease.
+    pub(crate) fn is_revoked(&self) -> bool {
+        self.expires_at.is_some() && self.expires_at == self.newest_stamp
+    }
+
     /// Starts requesting the lease. Returns false if that had already started.
     pub(crate) fn start_requesting(&mut self, now: u64) -> bool {
         let is_first = self.requested_since.is_none();
@@ -62,6 +84,7 @@ impl Lease {
             return false;
         }
         self.newest_stamp = Some(stamp);
+        self.unanswered_requests = 0;
         if remaining_ms == 0 {
             // Before the first grant zero means: wait. Afterwards it means: stop at once.
             if self.expires_at.is_some() {

@@ -9,6 +9,7 @@ use cluster_api::Level;
 
 use super::Monitor;
 use crate::clock::now_ms;
+use crate::dll;
 use crate::instance::Instance;
 use crate::monitor::scheduler::Timer;
 use crate::mutex::lock;
@@ -40,7 +41,10 @@ impl Monitor {
     pub(super) fn renew_lease(&self) {
         let mut demand = lock(&self.demand);
         if std::mem::take(&mut demand.has_new_message) || self.has_work(&mut demand) {
-            return self.send_lease_ping();
+            self.send_lease_ping();
+            // One more unanswered request may confirm a timeout that has passed.
+            self.check_lease_expiry();
+            return self.check_service_silence();
         }
         lock(&self.lease).give_up();
         self.check_lease_expiry();
@@ -57,6 +61,7 @@ impl Monitor {
 
     fn send_lease_ping(&self) {
         let stamp = now_ms();
+        lock(&self.lease).on_request();
         self.outbox.push(FromMonitor::LeasePing { stamp });
         self.scheduler.set(Timer::LeasePing, Some(stamp + LEASE_PING_MS));
     }
@@ -87,9 +92,12 @@ impl Monitor {
     pub(super) fn check_lease_expiry(&self) {
         let is_expired = {
             let mut lease = lock(&self.lease);
-            let is_expired = lease.take_expiry(now_ms());
+            let now = now_ms();
+            // A debugger can run the thread that sends requests without the thread that reads the responses.
+            let is_confirmed = lease.is_revoked() || lease.is_service_unresponsive() && !dll::has_debugger();
+            let is_expired = is_confirmed && lease.take_expiry(now);
             // Under the lock: of two threads, the one with the older deadline must not be the last to set it.
-            self.scheduler.set(Timer::LeaseExpiry, lease.next_deadline());
+            self.scheduler.set(Timer::LeaseExpiry, lease.next_deadline().filter(|deadline| *deadline > now));
             is_expired
         };
         if is_expired {
@@ -105,7 +113,8 @@ impl Monitor {
     /// Whether the service has been silent so long that it counts as frozen or gone, and so cannot request the release
     /// of a quorum device. Lease expiry alone does not show this: a device is defended without a lease.
     pub(crate) fn is_service_silent(&self) -> bool {
-        lock(&self.lease).silence_deadline().is_some_and(|deadline| now_ms() >= deadline)
+        let lease = lock(&self.lease);
+        lease.is_service_unresponsive() && lease.silence_deadline().is_some_and(|deadline| now_ms() >= deadline)
     }
 
     fn arm_silence_timer(&self) {

@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use test_requirements::requires;
-use wolfden_tests::lab::Lab;
+use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
-use wolfden_tests::{artifacts, groups};
+use wolfden_tests::{artifacts, groups, processes};
 
 const EVENTS: &str = "/events?limit=10000&consistent=false";
 
@@ -82,6 +82,10 @@ fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies
     survivor.wait_for_nodes(&["n1", "n2"], "Up");
     lab.node_action("n1", "kill");
     survivor.wait_until("/quorum", |quorum| quorum["Witness"]["HostNode"] == "n2");
+    survivor.wait_until("/groups/Witness", |group| group["State"] == "Online" && group["OwnerNode"] == "n2");
+    let trace = processes::combined_output(&lab::run_cli(&test_dir, &["resource", "trace", "Q"]));
+    let (_, since_win) = trace.split_at(trace.rfind("Arbitrate -> success").expect("n2 has won"));
+    assert!(!since_win.contains("Release") && !since_win.contains("Close"), "the winner keeps the device:\n{trace}");
     assert_eq!(broken_invariants(&lab.wait_until(EVENTS, Value::is_array)), [""; 0]);
     lab.shutdown();
 }

@@ -14,7 +14,7 @@ use cluster_view::simulation::ConditionSource;
 use super::quorum::advise;
 use super::what_if::copy_cluster;
 use crate::args::{Examined, Validate};
-use crate::error::{PathContext, into_usage_error, usage_error};
+use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
 use crate::output::write_text;
 use crate::session::Session;
 use crate::sim::{Progress, load_source};
@@ -109,6 +109,9 @@ impl ExaminedCluster {
 
     /// `cluster validate`: the report as text or JSON, and the error to end with if a test has failed.
     fn validate(&self, options: &Validate, is_json: bool) -> Result<(String, Result<()>)> {
+        if let Some(file) = &options.examined.file {
+            refuse_overwriting_input(file, &[&options.html])?;
+        }
         let mut bar = Progress::new(1, "faults");
         let mut progress = |done: usize, total: usize| bar.set_position(done as u64, total as u64);
         let report = validation::validate(&|| self.world(), self.status.clone(), &mut progress);

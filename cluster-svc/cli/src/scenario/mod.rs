@@ -18,7 +18,7 @@ use cluster_sim::scenario::{self, Failure, MAX_SCENARIO_BYTES, Report, Verdict, 
 use self::real_processes::{RealOptions, run_real, unsupported_steps};
 use super::args::{Run, Scenario};
 use super::output::write_text;
-use crate::error::{PathContext, error_text, usage_error};
+use crate::error::{PathContext, error_text, refuse_overwriting_input, usage_error};
 
 /// Exit code: an expectation of a scenario was not met.
 const EXIT_FAILED: u8 = 1;
@@ -45,6 +45,9 @@ pub(super) fn run(verb: &Scenario, is_json: bool, out: &mut dyn Write) -> Result
 }
 
 fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
+    for file in &options.files {
+        refuse_overwriting_input(file, &[&options.junit, &options.html])?;
+    }
     let mut results = Vec::new();
     let mut is_interrupted = false;
     for file in &options.files {

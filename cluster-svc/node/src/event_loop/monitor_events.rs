@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use clusres::storage::cloud_reservation::ACCESS_RESERVATION;
-use cluster_api::call::{Status, StatusDetails};
+use cluster_api::call::{Cause, Status, StatusDetails};
 use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON};
 use cluster_api::registry::{Batch, Value};
 use cluster_api::{Guid, Level, Operation, Refusal};
@@ -30,9 +30,15 @@ use crate::wine::host_selection::MonitorHost;
 
 impl Node {
     #[expect(clippy::too_many_lines, reason = "one arm for each message")]
-    pub(super) fn on_monitor_message(&mut self, monitor: MonitorHost, incarnation: u64, message: FromMonitor) {
+    pub(super) fn on_monitor_message(&mut self, monitor: MonitorHost, incarnation: u64, mut message: FromMonitor) {
         if !self.parts.monitors.is_current(monitor, incarnation) {
             return;
+        }
+        // After the lease, a failure may be the result of fencing, as when a disk is taken from a program.
+        if let FromMonitor::Status { status: Status::Failed(cause), .. } = &mut message
+            && self.parts.engine.monitor_lease(monitor.key).is_some_and(|until| until <= self.parts.clock.now())
+        {
+            *cause = Cause::LeaseLost;
         }
         let process_id = self.parts.monitors.process_id(monitor).unwrap_or(0);
         let line =
@@ -43,7 +49,6 @@ impl Node {
             FromMonitor::LeasePing { stamp } => {
                 let now = self.parts.clock.now();
                 let remaining_ms = self.parts.engine.monitor_lease(monitor.key).map_or(0, |until| until.since(now).0);
-                self.parts.monitors.publish_lease(monitor, &self.parts.engine);
                 let outlives_service = self.parts.engine.isolation_period(monitor.key).0 > 0;
                 self.parts.monitors.send(
                     monitor,
@@ -202,6 +207,14 @@ impl Node {
         let Some(lost) = self.parts.monitors.on_monitor_exited(monitor, incarnation) else { return };
         lost.resources.iter().for_each(|resource| drop(self.online_queue.remove(*resource)));
         self.clear_volatile_status(&lost.resources);
+        if lost.is_fenced {
+            let text = format!(
+                "this node's lease has expired, so the watchdog killed the Resource Monitor (process {}) and everything it started",
+                lost.process_id
+            );
+            self.parts.log.warning("RHS", text);
+            return self.step(Event::MonitorFenced { monitor: monitor.key, resources: Some(lost.resources) });
+        }
         let mut text = format!("the Resource Monitor (process {}): {text}", lost.process_id);
         let mut culprit = lost.culprit;
         for call in &interrupted {

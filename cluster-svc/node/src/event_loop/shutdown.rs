@@ -1,5 +1,6 @@
 //! Service shutdown: the engine releases everything, then the monitors exit. Each phase has a timeout.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster_engine::Event;
@@ -48,6 +49,11 @@ impl Node {
             Phase::Running => None,
             Phase::Stopping => Some(STOP_TIMEOUT),
             Phase::MonitorsEnding => {
+                // The lease is no longer renewed. If nothing runs, Close and Wine's shutdown need not be cut short.
+                if self.parts.engine.activities().next().is_none() {
+                    // Without a watchdog there is nothing to call off.
+                    let _ = self.parts.monitors.watchdog.set_deadlines(BTreeMap::new());
+                }
                 self.parts.monitors.shut_down(MONITOR_GRACE_MS);
                 Some(MONITOR_EXIT_TIMEOUT)
             }

@@ -4,7 +4,7 @@
 //! groups on that basis. So it must be true, even after a `kill -9` at the worst moment:
 //!
 //! 1. The service holds a lock on `run/service.lock`. A second service on the same directory is refused.
-//! 2. For each monitor it makes a file `run/monitor-<n>.lock`, locks it, and lets the monitor *inherit* the locked
+//! 2. For each monitor it makes a file `run/monitor-<id>.lock`, locks it, and lets the monitor *inherit* the locked
 //!    file. The lock belongs to the open file, so it is held as long as the monitor, or anything that the monitor has
 //!    started (a guard, an application, a script), is alive, however the others ended.
 //! 3. A new incarnation waits until it can lock every `run/monitor-*.lock`, and until [`process_files`] finds no other
@@ -28,6 +28,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::cgroup;
 use super::process_files::{self, LOCK_VARIABLE, NodeProcess};
 use crate::log::LogWriter;
+use crate::watchdog::ProcessTree;
 
 /// How long monitors that lost their service may take to end by themselves: they take their resources offline first.
 const MONITOR_GRACE: Duration = Duration::from_secs(3);
@@ -84,7 +85,6 @@ pub struct ServiceLock {
     run_dir: PathBuf,
     /// Holds the lock.
     file: File,
-    next_monitor: u64,
 }
 
 /// A file lock shared by a monitor and all its descendants.
@@ -115,7 +115,7 @@ impl ServiceLock {
         process_files::remove_stale(run_dir);
         let recorded = process_files::record(run_dir, "service", std::process::id());
         recorded.map_err(|error| ServiceLockError::Io { path: run_dir.to_owned(), error })?;
-        Ok(ServiceLock { run_dir: run_dir.to_owned(), file: service, next_monitor: 1 })
+        Ok(ServiceLock { run_dir: run_dir.to_owned(), file: service })
     }
 
     /// Holds the lock until the process ends, even if this is dropped earlier, so that the next holder finds everything
@@ -132,8 +132,8 @@ impl ServiceLock {
     /// spawned while it is open inherits it, so drop it right after the spawn. Pass [`MonitorLock::env_marker`] to the
     /// process, and call [`MonitorLock::add_to_cgroup`] right after spawning it.
     pub(crate) fn create_monitor_lock(&mut self) -> io::Result<(MonitorLock, File)> {
-        let path = self.run_dir.join(format!("monitor-{}.lock", self.next_monitor));
-        self.next_monitor += 1;
+        // The name is never reused: the watchdog of an earlier incarnation may still be running.
+        let path = self.run_dir.join(format!("monitor-{:016x}.lock", wolfden_os::random::u64()));
         let file = open_lock_file(&path)?;
         flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         fcntl_setfd(&file, FdFlags::empty())?;
@@ -155,6 +155,11 @@ impl MonitorLock {
     /// An environment variable that ties descendants to this lock even if they close the file.
     pub(crate) fn env_marker(&self) -> (&'static str, PathBuf) {
         (LOCK_VARIABLE, self.path.canonicalize().unwrap_or_else(|_| self.path.clone()))
+    }
+
+    /// Identifies the monitor with this process id, and its descendants, to the watchdog.
+    pub(crate) fn process_tree(&self, process_id: u32) -> ProcessTree {
+        ProcessTree::new(&self.path, process_id)
     }
 
     /// Moves the monitor into its cgroup. Call it before the monitor has spawned anything.
@@ -264,7 +269,7 @@ async fn kill_lock_holders(run_dir: &Path, path: &Path) -> Result<(), ServiceLoc
         // Fall back on the PID files where the OS does not expose the holders of a lock.
         for process in process_files::live_processes(run_dir) {
             match process {
-                NodeProcess::Service(_) => {}
+                NodeProcess::Service(_) | NodeProcess::Watchdog(_) => {}
                 NodeProcess::Monitor(_) | NodeProcess::Application(_) | NodeProcess::Other(_) => {
                     process.signal(Signal::KILL);
                 }

@@ -1,4 +1,5 @@
-//! Which processes belong to a node: `run/<pid>.pid` names the service and its monitors, `run/*.pgid` the applications
+//! Which processes belong to a node: `run/<pid>.pid` names the service, its watchdog and its monitors,
+//! `run/*.pgid` the applications
 //! (written by the guards, see the built-in resource types). Whatever else a monitor has started belongs to the lock of that
 //! monitor, `run/monitor-*.lock`. On Linux there are four signs of that, and one is enough: it has the file open, which it
 //! inherited; its environment names the file; it is in the control group of that monitor; it descends from one of those.
@@ -12,6 +13,7 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use rustix::fs::OFlags;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use wolfden_os::process_identity::start_time_path;
 use wolfden_os::process_info::{self, start_time};
@@ -26,6 +28,8 @@ pub(super) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
 pub enum NodeProcess {
     /// The service itself.
     Service(i32),
+    /// Its [watchdog](crate::watchdog).
+    Watchdog(i32),
     /// A Resource Monitor.
     Monitor(i32),
     /// The process group of an application.
@@ -40,6 +44,7 @@ impl NodeProcess {
     pub fn pid(self) -> i32 {
         match self {
             NodeProcess::Service(raw_pid)
+            | NodeProcess::Watchdog(raw_pid)
             | NodeProcess::Monitor(raw_pid)
             | NodeProcess::Application(raw_pid)
             | NodeProcess::Other(raw_pid) => raw_pid,
@@ -55,7 +60,7 @@ impl NodeProcess {
     }
 }
 
-/// Writes the PID file of a process. `role` is `service` or `monitor`.
+/// Writes the PID file of a process. `role` is `service`, `watchdog` or `monitor`.
 ///
 /// # Errors
 /// When the file cannot be written.
@@ -80,14 +85,27 @@ pub fn live_processes(run_dir: &Path) -> Vec<NodeProcess> {
     for raw_pid in processes_of_locks(&locks) {
         // Skip processes already listed: the service opens locks to probe them, and an application's PID is its group
         // id.
-        let known_roles =
-            [NodeProcess::Service(raw_pid), NodeProcess::Monitor(raw_pid), NodeProcess::Application(raw_pid)];
+        let known_roles = [
+            NodeProcess::Service(raw_pid),
+            NodeProcess::Watchdog(raw_pid),
+            NodeProcess::Monitor(raw_pid),
+            NodeProcess::Application(raw_pid),
+        ];
         if !known_roles.iter().any(|role| result.contains(role)) {
             result.push(NodeProcess::Other(raw_pid));
         }
     }
     result.sort_unstable();
     result
+}
+
+/// A node's live service and watchdog. Much cheaper than [`live_processes`].
+#[must_use]
+pub fn service_and_watchdog(run_dir: &Path) -> Vec<NodeProcess> {
+    let paths = fs::read_dir(run_dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let pid_files = paths.filter(|path| path.extension().is_some_and(|extension| extension == "pid"));
+    let processes = pid_files.filter_map(|path| read_live_process(&path));
+    processes.filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Watchdog(_))).collect()
 }
 
 /// Is this the name of a monitor's lock?
@@ -100,19 +118,42 @@ pub fn is_monitor_lock(path: &Path) -> bool {
 /// The other live processes that belong to one of these locks. Empty if the OS does not expose this.
 #[must_use]
 pub fn processes_of_locks(locks: &[PathBuf]) -> BTreeSet<i32> {
-    let locks: Vec<PathBuf> = locks.iter().filter_map(|path| path.canonicalize().ok()).collect();
+    with_marked_processes(locks, processes_with_open(locks, |_| true))
+}
+
+/// The processes that belong to one of these locks by their environment or control group, and their descendants.
+pub(crate) fn marked_processes(locks: &[PathBuf]) -> BTreeSet<i32> {
+    with_marked_processes(locks, BTreeSet::new())
+}
+
+/// The processes that have inherited one of these locks. A service that merely probes a lock is not among them, because it
+/// opens the file with close-on-exec.
+pub(crate) fn heirs_of_locks(locks: &[PathBuf]) -> BTreeSet<i32> {
+    processes_with_open(locks, |info_file| {
+        let info = fs::read_to_string(info_file).unwrap_or_default();
+        let flags = info.lines().find_map(|line| u32::from_str_radix(line.strip_prefix("flags:")?.trim(), 8).ok());
+        flags.is_some_and(|flags| flags & OFlags::CLOEXEC.bits() == 0)
+    })
+}
+
+fn with_marked_processes(locks: &[PathBuf], mut processes: BTreeSet<i32>) -> BTreeSet<i32> {
+    let locks = existing_files(locks);
     if locks.is_empty() {
         return BTreeSet::new();
     }
     let names: Vec<&[u8]> = locks.iter().map(|path| path.as_os_str().as_bytes()).collect();
-    let mut result = process_info::find_by_environment(LOCK_VARIABLE, &names);
-    result.extend(processes_with_open(&locks));
-    result.extend(locks.iter().filter_map(|path| control_group_of(path)).flat_map(|path| cgroup::processes(&path)));
-    let own_pid = i32::try_from(std::process::id()).unwrap_or(0);
-    result.remove(&own_pid);
-    let mut result = process_info::with_descendants(result);
-    result.remove(&own_pid);
-    result
+    processes.extend(process_info::find_by_environment(LOCK_VARIABLE, &names));
+    processes.extend(locks.iter().filter_map(|path| control_group_of(path)).flat_map(|path| cgroup::processes(&path)));
+    let own_pid = std::process::id().cast_signed();
+    processes.remove(&own_pid);
+    let mut processes = process_info::with_descendants(processes);
+    processes.remove(&own_pid);
+    processes
+}
+
+/// The canonical paths of those files that exist.
+fn existing_files(files: &[PathBuf]) -> Vec<PathBuf> {
+    files.iter().filter_map(|path| path.canonicalize().ok()).collect()
 }
 
 /// The file beside a lock that names its monitor's cgroup. It is a separate file because whoever opens the lock counts
@@ -126,15 +167,20 @@ pub(super) fn control_group_of(lock: &Path) -> Option<PathBuf> {
     fs::read_to_string(control_group_file(lock)).ok().map(PathBuf::from)
 }
 
-/// The processes that have one of the files open.
-fn processes_with_open(files: &[PathBuf]) -> Vec<i32> {
-    let Ok(processes) = fs::read_dir("/proc") else { return Vec::new() };
-    let pids = processes.flatten().filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
+/// The processes that have one of the files open, with a descriptor whose file in `/proc/PID/fdinfo` satisfies `is_wanted`.
+fn processes_with_open(files: &[PathBuf], is_wanted: impl Fn(&Path) -> bool) -> BTreeSet<i32> {
+    let files = existing_files(files);
+    if files.is_empty() {
+        return BTreeSet::new();
+    }
     let has_open = |raw_pid: &i32| {
-        let Ok(open) = fs::read_dir(format!("/proc/{raw_pid}/fd")) else { return false };
-        open.flatten().any(|file| fs::read_link(file.path()).is_ok_and(|target| files.contains(&target)))
+        let Ok(descriptors) = fs::read_dir(format!("/proc/{raw_pid}/fd")) else { return false };
+        descriptors.flatten().any(|descriptor| {
+            fs::read_link(descriptor.path()).is_ok_and(|target| files.contains(&target))
+                && is_wanted(&Path::new(&format!("/proc/{raw_pid}/fdinfo")).join(descriptor.file_name()))
+        })
     };
-    pids.filter(has_open).collect()
+    process_info::all_pids().filter(has_open).collect()
 }
 
 /// Removes the files of all processes but this one, because they were copied from another folder and describe its
@@ -176,6 +222,7 @@ fn read_live_process(path: &Path) -> Option<NodeProcess> {
             }
             match role {
                 "service" => Some(NodeProcess::Service(raw_pid)),
+                "watchdog" => Some(NodeProcess::Watchdog(raw_pid)),
                 "monitor" => Some(NodeProcess::Monitor(raw_pid)),
                 _ => None,
             }

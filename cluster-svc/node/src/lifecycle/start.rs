@@ -15,11 +15,11 @@ use cluster_engine::state::{ClusterState, CoreSpec, FormSpec, FormType, Function
 use cluster_engine::{Engine, EngineConfig, Lineage};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
-use wolfden_os::private_files;
+use wolfden_os::{lab_clock, private_files};
 
 use super::fencing::ServiceLock;
 use crate::clock::Clock;
-use crate::event_loop::{INBOX_CAPACITY, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY};
+use crate::event_loop::{ApplyThread, INBOX_CAPACITY, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY};
 use crate::log::LogWriter;
 use crate::log::event_recorder::{RECORD_VERSION, Recorder, RecordingHeader};
 use crate::log::history_records::HistoryRecords;
@@ -294,6 +294,11 @@ pub fn start(
         force_quorum,
         public_port,
     } = options;
+    if let Err(error) = lab_clock::inherited() {
+        return Err(
+            io::Error::other(format!("the clock that {} names cannot be read: {error}", lab_clock::VARIABLE)).into()
+        );
+    }
     let (file, stored) = StoreFile::open(&dirs.store, identity.voter)?;
     check_version(&dirs.store, &stored)?;
     let at = clock.now();
@@ -411,7 +416,8 @@ pub fn start(
         witness,
         peers: Peers::new(peer_context),
         peer_table: table,
-        monitors: Monitors::new(monitor_config, service_lock, inbox.clone(), report_inbox, changed.subscribe()),
+        monitors: Monitors::new(monitor_config, service_lock, inbox.clone(), report_inbox, changed.subscribe())?,
+        apply_thread: ApplyThread::start()?,
         inbox,
         load_stats,
         history,

@@ -2,9 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::Time;
+use cluster_api::{Millis, Time};
 use cluster_engine::{Effect, Engine};
-use cluster_view::history::{NodeRecords, RecordCursor, Recorder};
+use cluster_view::history::{Delay, NodeRecords, RecordCursor, Recorder};
 
 use crate::clock::Clock;
 
@@ -21,11 +21,16 @@ impl HistoryRecords {
 
     /// Records what a step of the engine has changed.
     pub(crate) fn observe(&self, now: Time, engine: &Engine, effects: &[Effect]) {
-        self.recorder().observe(now, engine, effects);
+        self.recorder().observe(self.clock.record_time(), now, engine, effects);
+    }
+
+    /// Records a delay that has just ended.
+    pub(crate) fn record_delay(&self, delay: Delay, length: Millis) {
+        self.recorder().record_delay(self.clock.record_time(), delay, length);
     }
 
     pub(crate) fn read(&self, cursor: RecordCursor) -> NodeRecords {
-        self.recorder().records(cursor, self.clock.now())
+        self.recorder().records(cursor, self.clock.record_time())
     }
 
     fn recorder(&self) -> MutexGuard<'_, Recorder> {

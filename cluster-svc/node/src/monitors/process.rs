@@ -20,9 +20,8 @@ use tokio::process::{Child, Command};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use wolfden_os::admission::{Admission, Limits};
-use wolfden_os::lease_file::LeaseWriter;
 
-use crate::clock::Clock;
+use crate::clock::{Clock, lab_clock_env};
 use crate::event_loop::Input;
 use crate::lifecycle::fencing::{MonitorLock, ServiceLock};
 use crate::lifecycle::process_files;
@@ -31,6 +30,7 @@ use crate::monitors::traces::Traces;
 use crate::net::admission;
 use crate::security::cluster_secret::SECRET_VARIABLE;
 use crate::security::umask;
+use crate::watchdog::ProcessTree;
 use crate::wine::host_selection::MonitorHost;
 use crate::wine::launch;
 use crate::wine::session::{WineSession, WineSessionConfig};
@@ -49,8 +49,6 @@ const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 const DESCENDANT_GRACE: Duration = Duration::from_secs(2);
 /// The exit of a monitor that crashes sooner than this is reported with a delay, to limit the restart rate.
 const MIN_RESTART_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a monitor may take to read what is written to it.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The node's settings that a monitor needs.
 #[derive(Clone)]
@@ -117,8 +115,7 @@ pub(super) struct MonitorProcess {
     /// Distinguishes this process from earlier ones for the same key.
     pub(super) incarnation: u64,
     pub(super) process_id: u32,
-    /// Tells the guards below it how long their programs may run.
-    pub(super) lease: LeaseWriter,
+    pub(super) tree: ProcessTree,
     queue: mpsc::Sender<ToMonitor>,
     kill: Arc<Notify>,
 }
@@ -137,7 +134,6 @@ impl MonitorProcess {
         let listener = TcpListener::from_std(listener)?;
         let token = wolfden_os::random::token();
         let (lock, file) = service_lock.create_monitor_lock()?;
-        let (lease, inherited_lease) = LeaseWriter::create()?;
         let mut command = Command::new(&config.executable);
         match program {
             MonitorProgram::Native => {}
@@ -150,7 +146,7 @@ impl MonitorProcess {
         let mut child = command
             .args(["monitor", "--connect", &address.to_string()])
             .envs([lock.env_marker()])
-            .envs([inherited_lease.variable()])
+            .envs(lab_clock_env())
             .env(MOUNT_DIR_VARIABLE, NodeMounts::for_node(&config.shared_dir, &config.node).folder())
             .env(protocol::TOKEN_VARIABLE, &token)
             .env("WOLFDEN_NODE", &config.node)
@@ -167,8 +163,9 @@ impl MonitorProcess {
             .stderr(Stdio::piped())
             .spawn()?;
         // From here on only the monitor and what it starts hold the lock.
-        drop((file, inherited_lease));
+        drop(file);
         let process_id = child.id().unwrap_or(0);
+        let tree = lock.process_tree(process_id);
         // Must precede the Welcome message: until then the monitor runs no library code.
         lock.add_to_cgroup(process_id, &config.log);
         if let Err(error) = process_files::record(&config.run_dir, "monitor", process_id) {
@@ -182,7 +179,7 @@ impl MonitorProcess {
         let (config, session) = (config.clone(), program.wine_session());
         let task = MonitorTask { config, sink, wine_session: session, lock, process_id, kill: Arc::clone(&kill) };
         tokio::spawn(task.run(child, listener, token, messages));
-        Ok(MonitorProcess { incarnation, process_id, lease, queue, kill })
+        Ok(MonitorProcess { incarnation, process_id, tree, queue, kill })
     }
 
     /// Sends a message. A monitor that has let too many pile up is killed instead.
@@ -259,9 +256,9 @@ impl MonitorTask {
 
     /// Accepts the monitor's connection and exchanges messages until it ends. Returns the reason.
     async fn run_connection(&self, listener: TcpListener, token: &str, messages: mpsc::Receiver<ToMonitor>) -> String {
-        let connected = tokio::time::timeout(self.connect_timeout(), self.accept(&listener, token)).await;
+        let connected = self.config.clock.timeout(self.connect_timeout(), self.accept(&listener, token)).await;
         drop(listener);
-        let Ok(stream) = connected else {
+        let Some(stream) = connected else {
             self.kill.notify_one();
             return format!("it did not connect within {} s", self.connect_timeout().as_secs());
         };
@@ -351,10 +348,9 @@ impl MonitorTask {
                     Err(error) => return error.to_string(),
                 }
             }
-            match tokio::time::timeout(WRITE_TIMEOUT, writer.write_all(&frames)).await {
-                Ok(Ok(())) => {}
-                Ok(Err(error)) => return error.to_string(),
-                Err(_) => return format!("it read nothing for {} s", WRITE_TIMEOUT.as_secs()),
+            // There is no timeout, because the monitor may be at a breakpoint. `MAX_QUEUED_MESSAGES` bounds what piles up.
+            if let Err(error) = writer.write_all(&frames).await {
+                return error.to_string();
             }
             next = messages.recv().await;
         }

@@ -29,6 +29,7 @@ use crate::lifecycle::fencing::MonitorLock;
 use crate::log::LogWriter;
 use crate::monitors::process::for_each_line;
 use crate::security::umask;
+use crate::watchdog::ProcessTree;
 
 /// How often the keeper's heartbeat is checked, and how many checks in a row may miss it.
 const HEARTBEAT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,6 +64,7 @@ pub(crate) struct WineSessionConfig {
 /// A handle to a started Wine session.
 #[derive(Clone)]
 pub(crate) struct WineSession {
+    pub(crate) tree: ProcessTree,
     shared: Arc<Shared>,
 }
 
@@ -134,11 +136,12 @@ impl WineSession {
             .spawn()?;
         drop(file);
         lock.add_to_cgroup(child.id().unwrap_or(0), &config.log);
+        let tree = lock.process_tree(child.id().unwrap_or(0));
         let state = State { has_exited: false, last_error: None, heartbeats: 0 };
         let shared = Arc::new(Shared { state: Mutex::new(state), stop: Notify::new() });
         let stdin = child.stdin.take();
         tokio::spawn(supervise(config, lock, child, stdin, Arc::clone(&shared), inbox));
-        Ok(WineSession { shared })
+        Ok(WineSession { tree, shared })
     }
 
     /// Whether all its processes are gone.

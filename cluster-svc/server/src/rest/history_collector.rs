@@ -88,7 +88,7 @@ impl HistoryCollector {
 
     /// Adds a fact that holds from now on.
     pub fn record(&self, fact: Fact) {
-        self.pending().records.push(Record { at: self.clock.now().0, fact });
+        self.pending().records.push(Record { at: self.clock.record_time().0, fact });
     }
 
     /// Asks all nodes for their new records. Returns when they have answered, or after a second.
@@ -99,9 +99,9 @@ impl HistoryCollector {
     /// Asks one node for its new records, and returns when it has answered or has been given up. Cancel-safe.
     pub async fn collect_from(&self, source: &impl RecordSource, node: &str) {
         let cursor = self.lock_store().await.builder.cursor(node);
-        let sent_at = self.clock.now().0;
+        let sent_at = self.clock.record_time().0;
         let answer = timeout(FETCH_TIMEOUT, source.fetch(node, cursor)).await.ok().flatten();
-        let received_at = self.clock.now().0;
+        let received_at = self.clock.record_time().0;
         let is_missing = answer.is_none() && source.nodes().await.iter().any(|name| name == node);
         let mut store = self.lock_store().await;
         if let Some(records) = answer.filter(|_| store.builder.cursor(node) == cursor) {
@@ -200,7 +200,7 @@ impl HistoryCollector {
     /// Runs `read` with the store and the present time.
     async fn on_other_thread<T: Send + 'static>(&self, read: impl FnOnce(&mut Store, u64) -> T + Send + 'static) -> T {
         let mut store = self.lock_store().await;
-        let now = self.clock.now().0;
+        let now = self.clock.record_time().0;
         match tokio::task::spawn_blocking(move || read(&mut store, now)).await {
             Ok(result) => result,
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),

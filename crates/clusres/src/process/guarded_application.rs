@@ -13,11 +13,12 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::Failure;
 use resapi::codes::win32;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_info;
 
 const START_TIMEOUT: Duration = Duration::from_secs(10);

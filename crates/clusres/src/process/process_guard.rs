@@ -1,5 +1,5 @@
 //! The guard: a small process between a Resource Monitor and an application. It ensures that the application dies
-//! whenever its monitor does or the lease of its node ends (see `lease`), and that no unrelated process is ever signalled.
+//! whenever its monitor does, and that no unrelated process is ever signalled.
 //!
 //! The monitor starts `<guard> guard --pid-file F -- program arguments...` with pipes on standard input and output. The
 //! guard starts the program in a new process group. Only the guard signals that group, because it is the parent: until
@@ -28,7 +28,6 @@ use std::io::{self, BufRead, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -36,13 +35,10 @@ use std::time::Duration;
 use rustix::process::{
     Pid, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus, kill_process_group, wait, waitid, waitpid,
 };
-use wolfden_os::lease_file::{self, LeaseReader};
 use wolfden_os::process_identity;
 
-use self::lease::LeaseWatch;
 use self::orphans::Orphans;
 
-mod lease;
 mod orphans;
 
 /// A guard's exit code for a usage error.
@@ -68,23 +64,13 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
             return EXIT_USAGE;
         }
     };
-    match watch_lease().and_then(|lease| Ok((GuardedProgram::start(&options)?, lease))) {
-        Ok((guarded, lease)) => guarded.supervise(lease),
+    match GuardedProgram::start(&options) {
+        Ok(guarded) => guarded.supervise(),
         Err(error) => {
             report(&format!("refused {} {error}", error.raw_os_error().unwrap_or(0)));
             EXIT_NOT_STARTED
         }
     }
-}
-
-/// The lease that the monitor has passed on; `None` outside a cluster.
-fn watch_lease() -> io::Result<Option<LeaseWatch>> {
-    let reader = LeaseReader::inherited().map_err(|error| {
-        io::Error::other(format!(
-            "the lease of the node cannot be read ({error}); has a library closed its descriptor?"
-        ))
-    })?;
-    Ok(reader.map(LeaseWatch::new))
 }
 
 struct GuardOptions {
@@ -186,7 +172,6 @@ impl GuardedProgram {
         resapi::ffi::run_as(&mut command, &options.account).map_err(|failure| io::Error::other(failure.message))?;
         let child = command
             .args(&options.command[1..])
-            .env_remove(lease_file::VARIABLE)
             .stdin(Stdio::null())
             .stdout(Stdio::from(io::stderr()))
             .process_group(0)
@@ -214,21 +199,12 @@ impl GuardedProgram {
         Ok(guarded)
     }
 
-    /// Waits for the program and its orphans to exit, while other threads read the monitor's commands and watch the
-    /// lease. Returns the exit code.
-    fn supervise(self, lease: Option<LeaseWatch>) -> i32 {
+    /// Waits for the program and its orphans to exit, while another thread reads the monitor's commands.
+    /// Returns the exit code.
+    fn supervise(self) -> i32 {
         let target = Arc::clone(&self.target);
         let listener = thread::Builder::new().name("commands".into()).spawn(move || read_commands(&target));
-        let has_expired = Arc::new(AtomicBool::new(false));
-        let watcher = lease.map(|lease| {
-            let (target, has_expired) = (Arc::clone(&self.target), Arc::clone(&has_expired));
-            thread::Builder::new().name("lease".into()).spawn(move || {
-                lease.wait_for_expiry();
-                has_expired.store(true, Ordering::SeqCst);
-                kill_until_exit(&target);
-            })
-        });
-        if listener.is_err() || matches!(watcher, Some(Err(_))) {
+        if listener.is_err() {
             send_signal(&self.target, Signal::KILL);
         }
         let status = self.reap_program();
@@ -243,10 +219,6 @@ impl GuardedProgram {
         report(&format!("{verb} {number}"));
         if self.keeps_orphans {
             self.wait_for_orphans();
-        }
-        if has_expired.load(Ordering::SeqCst) {
-            // Last, because the write may wait for a frozen monitor.
-            let _ = writeln!(io::stderr(), "the lease of this node ran out; the guard has killed the program");
         }
         code
     }

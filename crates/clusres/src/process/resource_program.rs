@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::win32;
 use resapi::{Failure, Progress};
+use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity::{self, LeftOver};
 
 use crate::process::guarded_application::{Application, LaunchOptions, ProgramExit};

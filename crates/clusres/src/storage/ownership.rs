@@ -10,11 +10,12 @@
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged};
 use resapi::Failure;
 use resapi::codes::win32;
+use wolfden_os::lab_clock::Instant;
 
 use crate::storage::reservation_store::ReservationStore;
 
@@ -241,6 +242,11 @@ impl Ownership {
     pub(crate) fn is_held(&self) -> bool {
         let now_ms = self.shared.now_ms();
         self.shared.state().tenure.as_ref().is_some_and(|tenure| !tenure.defence.is_lost(now_ms))
+    }
+
+    /// Whether this instance has won the disk, and has neither released it nor found it lost.
+    pub(crate) fn is_defending(&self) -> bool {
+        self.shared.state().tenure.is_some()
     }
 
     /// Reads the record and checks that it names this instance as the holder.

@@ -115,7 +115,8 @@ impl QuorumDevice {
     /// # Errors
     /// `ERROR_QUORUM_OWNER_ALIVE` or `ERROR_INVALID_STATE` when it is not.
     pub(crate) fn check(&self, store: &ReservationStore) -> Result<(), Failure> {
-        if !self.ownership.is_held() {
+        // A late defence, as after a breakpoint, is no loss as long as the record still names this node.
+        if !self.ownership.is_defending() {
             return Err(Failure::new(win32::ERROR_INVALID_STATE, "the reservation is not held by this node"));
         }
         self.ownership.check(store)

@@ -112,7 +112,8 @@ impl ReservationStore {
         }
         wolfden_os::private_files::create_dir(&self.folder)?;
         let text = serde_json::to_vec_pretty(record).map_err(io::Error::from)?;
-        if !atomic_files::publish_new(&self.path(next), &text)? {
+        // Other nodes need to see the record, but it need not survive a power failure. A slow flush must not delay a defence.
+        if !atomic_files::publish_new_without_sync(&self.path(next), &text)? {
             return Ok(false);
         }
         let serials = self.serials()?;
@@ -150,6 +151,10 @@ impl ReservationStore {
         let path = self.path(serial);
         let mut text = Vec::new();
         fs::File::open(&path)?.take(MAX_RECORD_BYTES).read_to_end(&mut text)?;
+        if text.iter().all(|byte| *byte == 0) {
+            // The disk lost power before the record was flushed. That clears a reservation, as on a SCSI disk.
+            return Ok(Reservation::default());
+        }
         serde_json::from_slice(&text).map_err(|error| {
             let message = format!(
                 "the reservation {} is damaged ({error}); remove this file if no node uses the disk",

@@ -21,10 +21,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::win32;
 use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity;
 
 use crate::process::guarded_application::{Application, LaunchOptions, ProgramExit};
@@ -182,21 +183,12 @@ impl GenericScript {
         if !has_run {
             return;
         }
-        let timeout = self.pending_timeout().min(TERMINATE_TIMEOUT);
+        // PendingTimeout is not read here: Terminate is also called when the Cluster service hangs.
+        let timeout = TERMINATE_TIMEOUT;
         let started = Instant::now();
         let call = |entry| self.call(entry, generation, timeout.saturating_sub(started.elapsed()), || true);
-        let call_all = || {
-            [ScriptEntryPoint::Open, ScriptEntryPoint::Terminate, ScriptEntryPoint::Close]
-                .into_iter()
-                .try_for_each(call)
-        };
-        let was_loaded = self.state().engine.is_some();
-        let result = match call_all() {
-            // The engine ends with the node's lease, and the script has to clean up all the same.
-            Err(failure) if was_loaded && failure.code == win32::ERROR_PROCESS_ABORTED => call_all(),
-            result => result,
-        };
-        if let Err(failure) = result {
+        let entries = [ScriptEntryPoint::Open, ScriptEntryPoint::Terminate, ScriptEntryPoint::Close];
+        if let Err(failure) = entries.into_iter().try_for_each(call) {
             self.instance.context.log().warning(failure.message);
         }
         self.state().hung_in = None;

@@ -3,6 +3,7 @@
 
 pub(crate) mod clock;
 mod leader;
+pub(crate) mod prepared_entries;
 pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replicas;

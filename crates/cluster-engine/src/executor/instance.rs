@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster_api::call::{Arguments, Cause, EntryPoint, MonitorKey, OpenSpec, Status};
-use cluster_api::{Guid, NodeId, Time};
+use cluster_api::{Guid, NodeId};
 
 use super::OpenState;
 use crate::event::Effect;
@@ -33,8 +33,6 @@ pub(super) struct Instance {
     pub(super) phase: Activity,
     /// The activity of the last [`ActivityChange`].
     pub(super) reported: Activity,
-    /// Since when it should have terminated because the lease was lost.
-    pub(super) overdue_since: Option<Time>,
     /// The last arbitration round that Arbitrate was called for.
     pub(super) round: u64,
     /// The last call that Cancel was called for.
@@ -60,6 +58,8 @@ pub(super) struct Target<'a> {
     pub(super) has_providers: bool,
     /// It was running when its monitor ended, and has not been started here since.
     pub(super) is_recovering: bool,
+    /// It arbitrates for the quorum device or defends it, and Close would give the device up.
+    pub(super) must_stay_open: bool,
 }
 
 impl Target<'_> {
@@ -95,7 +95,6 @@ impl Instance {
             is_terminating: false,
             phase: Activity::Stopped,
             reported: Activity::Stopped,
-            overdue_since: None,
             round: 0,
             cancelled: 0,
             drain: (0, false),
@@ -141,6 +140,11 @@ impl Instance {
         is_due.then_some(Command::Node(NodeCommand::LibraryChecked { resource: resource.id, error }))
     }
 
+    /// Whether the resource's monitor or spec has changed since it was opened.
+    pub(super) fn is_stale(&self, monitor: MonitorKey, spec: &Arc<OpenSpec>) -> bool {
+        self.monitor != monitor || self.spec != *spec
+    }
+
     /// Whether the state has a call that was not issued to this instance yet.
     fn has_new_call(&self, target: Target<'_>) -> bool {
         target.has_call && target.resource.generation > self.generation
@@ -178,10 +182,10 @@ impl Instance {
         if self.spec.name != spec.name {
             spec.name.clone_into(&mut Arc::make_mut(&mut self.spec).name);
         }
-        let is_stale = self.monitor != monitor || self.spec != *spec;
+        let is_stale = self.is_stale(monitor, spec);
         match &self.open {
             OpenState::Opening | OpenState::Closing => {}
-            OpenState::Open if is_stale => {
+            OpenState::Open if is_stale && !target.must_stay_open => {
                 // The monitor or the spec has changed: close the instance; it is reopened afterwards.
                 self.open = OpenState::Closing;
                 let generation = self.generation;

@@ -93,8 +93,6 @@ pub(crate) struct RunPermit {
     /// The lease has expired, but running resources may continue.
     pub(crate) is_in_grace: bool,
     pub(crate) now: Time,
-    /// How long Terminate may take without a lease.
-    pub(crate) terminate_grace: Millis,
     /// A resource to open whether or not this node is a member: the quorum resource, to arbitrate.
     pub(crate) must_open: Option<Guid>,
     /// When the lease lapsed, while nothing may run.
@@ -157,7 +155,6 @@ impl Executor {
                 self.dirty.mark_with_group(resource.id);
             }
         }
-        self.kill_overdue(state, permit, out);
         if self.is_running_without_lease(&permit) || has_called {
             self.dirty.mark_all();
         }
@@ -223,28 +220,6 @@ impl Executor {
         self.dirty.mark_groups(touched);
     }
 
-    /// Kills each monitor in which a resource has not terminated in time after the lease was lost. The monitor's child
-    /// processes die with it.
-    fn kill_overdue(&mut self, state: &ClusterState, permit: RunPermit, out: &mut Outbox) {
-        let mut killed: VecSet<MonitorKey> = VecSet::new();
-        for id in &self.running {
-            let Some(instance) = self.instances.get_mut(id) else { continue };
-            let may_continue = !instance.is_terminating && permit.may_keep_running(state, *id);
-            if permit.may_run || permit.is_in_grace || may_continue {
-                instance.overdue_since = None;
-                continue;
-            }
-            let since = *instance.overdue_since.get_or_insert(permit.now);
-            if permit.now.since(since) >= permit.terminate_grace {
-                instance.overdue_since = Some(permit.now);
-                if killed.insert(instance.monitor) {
-                    let culprit = Some((*id, "Terminate".to_owned()));
-                    out.push(Effect::KillMonitor { monitor: instance.monitor, culprit });
-                }
-            }
-        }
-    }
-
     fn reconcile_instance(
         &mut self,
         state: &ClusterState,
@@ -284,7 +259,8 @@ impl Executor {
             self.recovering.remove(&resource.id);
         }
         let (monitor, is_recovering) = (state.monitor_in(resource, group), self.recovering.contains(&resource.id));
-        let target = Target { state, resource, spec, monitor, has_call, has_providers, is_recovering };
+        let must_stay_open = permit.must_open == Some(resource.id);
+        let target = Target { state, resource, spec, monitor, has_call, has_providers, is_recovering, must_stay_open };
         if !has_call && self.is_library_retry_due(resource.id, permit.now) {
             self.remove_instance(resource.id);
         }
@@ -417,8 +393,9 @@ impl Executor {
                 self.running.insert(id);
                 self.recovering.remove(&id);
             }
-            Some(instance) if self.running.remove(&id) => instance.overdue_since = None,
-            Some(_) | None => {}
+            Some(_) | None => {
+                self.running.remove(&id);
+            }
         }
     }
 
@@ -570,11 +547,20 @@ impl Executor {
     }
 
     /// Calls Arbitrate on the quorum resource for this round, once it is open here and need not terminate first.
-    pub(crate) fn arbitrate(&mut self, id: Guid, round: u64, may_run: bool) -> ArbitrateAttempt {
+    pub(crate) fn arbitrate(&mut self, state: &ClusterState, id: Guid, round: u64, may_run: bool) -> ArbitrateAttempt {
         self.dirty.mark_all();
         let Some(instance) = self.instances.get_mut(&id) else { return ArbitrateAttempt::Wait };
         let must_terminate = instance.is_terminating || (instance.is_active && !may_run);
+        let is_stale = state.resources.get(&id).is_some_and(|resource| {
+            let monitor = state.monitor_in(resource, state.groups.get(&resource.group));
+            resource.spec.as_ref().is_some_and(|spec| instance.is_stale(monitor, spec))
+        });
         match &instance.open {
+            // Reopen it now. Closing it after Arbitrate would give up the device.
+            OpenState::Open if is_stale && !instance.is_active && !must_terminate && instance.round < round => {
+                instance.open = OpenState::Closing;
+                ArbitrateAttempt::Call(Box::new(instance.call(id, instance.generation, EntryPoint::Close)))
+            }
             OpenState::Open if !must_terminate && instance.round < round => {
                 instance.round = round;
                 ArbitrateAttempt::Call(Box::new(instance.call(id, round, EntryPoint::Arbitrate)))
@@ -630,6 +616,11 @@ impl Executor {
     /// The resources that are not stopped.
     pub(crate) fn activities(&self) -> impl Iterator<Item = (Guid, Activity)> + '_ {
         self.running.iter().filter_map(|id| Some((*id, self.instances.get(id)?.reported)))
+    }
+
+    /// The monitors in which a resource may be running.
+    pub(crate) fn active_monitors(&self) -> VecSet<MonitorKey> {
+        self.running.iter().filter_map(|id| Some(self.instances.get(id)?.monitor)).collect()
     }
 
     /// May anything be running on this node?

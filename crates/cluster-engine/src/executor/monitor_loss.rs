@@ -16,10 +16,20 @@ pub(crate) struct MonitorLoss {
     pub(crate) monitor: MonitorKey,
     /// The resources in the process that ended; `None`: the whole monitor.
     pub(crate) only: Option<Vec<Guid>>,
-    /// The resource and the call that hung or crashed.
-    pub(crate) culprit: Option<(Guid, String)>,
-    pub(crate) has_crashed: bool,
-    pub(crate) text: String,
+    pub(crate) reason: ExitReason,
+}
+
+/// Why a monitor has exited.
+pub(crate) enum ExitReason {
+    /// The watchdog killed it, because the node's right to run resources had expired.
+    Fenced,
+    /// It crashed, or was killed for any other reason.
+    Failed {
+        /// The resource and the call that hung or crashed.
+        culprit: Option<(Guid, String)>,
+        has_crashed: bool,
+        text: String,
+    },
 }
 
 impl MonitorLoss {
@@ -30,20 +40,22 @@ impl MonitorLoss {
 
     /// Why the resources in the lost monitor have failed.
     pub(super) fn cause(&self, cx: &Context) -> Cause {
-        match &self.culprit {
-            Some((id, call)) if !self.has_crashed => {
+        match &self.reason {
+            ExitReason::Fenced => Cause::LeaseLost,
+            ExitReason::Failed { culprit: Some((id, call)), has_crashed: false, .. } => {
                 Cause::Deadlock { call: call.clone(), culprit: cx.state().resource_name(*id) }
             }
-            Some(_) | None => Cause::MonitorDied { text: self.text.clone() },
+            ExitReason::Failed { text, .. } => Cause::MonitorDied { text: text.clone() },
         }
     }
 
-    /// Logs events 1230 and 1146, and proposes a separate monitor for the culprit.
+    /// Logs events 1230 and 1146, and proposes a separate monitor for the culprit. Fencing does neither.
     pub(crate) fn report(&self, cx: &Context, requests: &mut PendingRequests, out: &mut Outbox) {
-        if let Some((id, call)) = self.culprit.as_ref().filter(|_| cx.has_state()) {
+        let ExitReason::Failed { culprit, has_crashed, text } = &self.reason else { return };
+        if let Some((id, call)) = culprit.as_ref().filter(|_| cx.has_state()) {
             let state = cx.state();
             let name = state.resource_name(*id);
-            let failure = if self.has_crashed { "crashed" } else { "timed out" };
+            let failure = if *has_crashed { "crashed" } else { "timed out" };
             let (type_name, dll_name) = state.type_and_dll_name(*id);
             let is_separate = state.resources.get(id).is_none_or(|candidate| candidate.config.separate_monitor);
             out.notice(
@@ -56,6 +68,6 @@ impl MonitorLoss {
                 requests.add(Command::Client(Operation::SetProperties { object, values }));
             }
         }
-        out.notice(cx.event_notice::<RCM_EVENT_RESMON_DIED>(&[&self.text]));
+        out.notice(cx.event_notice::<RCM_EVENT_RESMON_DIED>(&[text]));
     }
 }

@@ -1,6 +1,6 @@
 //! A service that hangs (reference 07.2): `ClusSvcHangTimeout` and `HangRecoveryAction`.
 //!
-//! On a real node a driver watches the service and acts if it stops responding. There is no such watchdog here, so the
+//! On a real node a driver watches the service and acts if it stops responding. Wolfden's watchdog only stops resources, so the
 //! service detects a hang when it resumes, from the time since its last step. The actions are the same: nothing (0),
 //! log (1), or exit (all others). Its supervisor restarts it.
 

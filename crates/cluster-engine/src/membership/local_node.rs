@@ -15,7 +15,6 @@ use crate::consensus::proposals::PendingRequests;
 use crate::context::Context;
 use crate::executor::{Executor, RunPermit};
 use crate::membership::lease::Contact;
-use crate::membership::terminate_grace;
 use crate::outbox::Outbox;
 use crate::state::{Command, Node, NodeCommand, NodeState, Resource};
 use crate::{Change, Component, MembershipPhase, quorum};
@@ -123,7 +122,6 @@ impl LocalMembership {
             may_run: self.may_run(),
             is_in_grace: self.is_in_grace,
             now: cx.now(),
-            terminate_grace: terminate_grace(cx.grace_timeout()),
             must_open: None,
             lapsed_at: self.lapsed_at(),
         }

@@ -379,7 +379,9 @@ impl Membership {
         }
         let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
         self.grace.on_heartbeat(contact, self.is_eligible_for_grace(arbiter), from, voter, heartbeat);
-        let (leader, max_lease) = (contact.leader(), lease_length(cx.detection_time()));
+        let leader = contact.leader();
+        // A node that is joining does not know the cluster's heartbeat settings yet.
+        let max_lease = if cx.has_state() { lease_length(cx.detection_time()) } else { heartbeat.lease_length };
         self.lease_needs_update = true;
         if let Some(proof) = self.peers.on_heartbeat(from, heartbeat, leader, max_lease, cx.now()) {
             self.grace.extend_after_lease(proof, cx.grace_timeout().min(heartbeat.grace.timeout));

@@ -69,6 +69,10 @@ pub struct Sabotage {
     pub campaign_before_durable: bool,
     /// Campaigns are not staggered: all voters use the same election timeout.
     pub no_turns: bool,
+    /// Heartbeat responses wait until the whole log is durable.
+    pub heartbeats_wait_for_log: bool,
+    /// Elections time out while votes are being flushed.
+    pub impatient_elections: bool,
 }
 
 /// Why a replica could not be started.

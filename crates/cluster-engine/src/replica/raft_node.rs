@@ -6,14 +6,15 @@ use std::fmt;
 
 use clusreg::{VecMap, VecSet};
 use raft::eraftpb::{Message, MessageType};
-use raft::{Config, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole};
+use raft::{Config, GetEntriesContext, ProgressState, RawNode, ReadOnlyOption, SnapshotStatus, StateRole, Storage};
 
 use super::config::{ReplicaConfig, ReplicaError};
 use super::election_timeout::{self, LastLeader};
 use super::log::Log;
 use super::outputs::{MAX_UNCOMMITTED_BYTES, ReplicaOutput};
+use super::raft_conversions::entry_from_raft;
 use super::reads::Reads;
-use super::stored_state::{HardState, LogPosition, RaftSnapshot, StoredState};
+use super::stored_state::{HardState, LogEntry, LogPosition, RaftSnapshot, StoredState};
 use super::voters::{VoterId, Voters};
 use super::wire::{MAX_MESSAGE_BYTES, MessageError, MessageKind, RaftMessage};
 
@@ -74,6 +75,15 @@ pub struct Replica {
     election_timeout: usize,
     /// The term and leader for which the timeout was computed; `None` after the voters have changed.
     pub(super) election_timeout_key: Option<(u64, u64)>,
+    /// `None` once the election has a winner, or the term or the voters have changed.
+    pub(super) candidacy: Option<Candidacy>,
+}
+
+/// This replica's latest campaign. Votes for it still count after the election timeout.
+pub(super) struct Candidacy {
+    term: u64,
+    /// The replicas that have granted their vote, including this one.
+    votes: VecSet<VoterId>,
 }
 
 /// Written by hand because `RawNode` does not implement `Debug`.
@@ -157,6 +167,7 @@ impl Replica {
             last_leader: last_led,
             election_timeout: 0,
             election_timeout_key: None,
+            candidacy: None,
         };
         if snapshot.index > 0 {
             replica.out.push(ReplicaOutput::Restored(snapshot));
@@ -174,6 +185,11 @@ impl Replica {
         self.resign(true);
         self.report_lost_snapshots();
         self.flush_deferred_commit();
+        // An election cannot end before this replica's vote has been sent, so its timeout does not start until then.
+        if self.is_flushing_vote() {
+            return false;
+        }
+        self.track_candidacy();
         let raft = &mut self.raw.raft;
         let due = raft.election_elapsed + 1 >= raft.randomized_election_timeout();
         let mut has_output = false;
@@ -216,10 +232,17 @@ impl Replica {
             return Err(MessageError::Installing);
         }
         self.check_against_log(&message)?;
+        if message.kind == MessageKind::RequestPreVote && self.is_flushing_vote() {
+            // The response would be sent together with the vote, and depose the candidate that the vote elects.
+            return Ok(());
+        }
+        self.track_candidacy();
+        self.count_vote(&message);
         let from = message.from;
         let is_fresh = message.term >= self.term();
         let (is_append, committed) = (message.kind == MessageKind::Append, self.committed());
         let stepped = self.raw.step(message.into_raft());
+        self.track_candidacy();
         if is_append {
             self.drop_duplicate_ack(committed);
         }
@@ -233,6 +256,44 @@ impl Replica {
             }
             Err(raft::Error::StepPeerNotFound) => Err(MessageError::NotMember(from)),
             Err(error) => Err(MessageError::Raft(error.into())),
+        }
+    }
+
+    /// Whether this replica takes part in an election, and its term or vote is not durable yet.
+    fn is_flushing_vote(&self) -> bool {
+        self.raw.raft.leader_id == 0 && self.vote_write > self.durable && !self.config.sabotage.impatient_elections
+    }
+
+    /// Begins a candidacy when raft-rs has become a candidate, and ends one that can no longer be won.
+    fn track_candidacy(&mut self) {
+        let raft = &self.raw.raft;
+        self.candidacy.take_if(|candidacy| candidacy.term != raft.term || raft.leader_id != 0);
+        if raft.state == StateRole::Candidate && self.candidacy.is_none() {
+            self.candidacy = Some(Candidacy { term: raft.term, votes: VecSet::from([self.config.id]) });
+        }
+    }
+
+    /// Counts a vote for this replica, even if it arrives after the election timeout (docs/raft.md, "Slow disks").
+    ///
+    /// A voter flushes its vote before sending it, which can take longer than any timeout. By then raft-rs has begun a
+    /// pre-vote and would ignore the vote. A pre-vote changes neither term, vote nor log, so returning from it is the same
+    /// as having had a longer timeout.
+    fn count_vote(&mut self, message: &RaftMessage) {
+        let Some(candidacy) = &mut self.candidacy else { return };
+        if message.kind != MessageKind::RequestVoteResponse || message.reject || message.term != candidacy.term {
+            return;
+        }
+        candidacy.votes.insert(message.from);
+
+        let raft = &mut self.raw.raft;
+        let has_won = self.voters.has_majority(&candidacy.votes);
+        if has_won && raft.state == StateRole::PreCandidate && !self.config.sabotage.impatient_elections {
+            assert_eq!(raft.vote, self.config.id.0, "a candidate has voted for itself");
+            raft.state = StateRole::Candidate;
+            raft.mut_prs().reset_votes();
+            for voter in &candidacy.votes {
+                raft.mut_prs().record_vote(voter.0, true);
+            }
         }
     }
 
@@ -335,6 +396,20 @@ impl Replica {
     /// The last entry of the log, durable or not.
     pub fn last_index(&self) -> u64 {
         self.raw.raft.raft_log.last_index()
+    }
+
+    /// The term of the entry at `index`; `None` if the log does not have it.
+    pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
+        self.raw.store().term(index).ok()
+    }
+
+    /// The entries after `index` that have been handed out for writing. Empty if a snapshot has replaced the first of them.
+    pub(crate) fn entries_after(&self, index: u64) -> Vec<LogEntry> {
+        if index >= self.last_index() {
+            return Vec::new();
+        }
+        let entries = self.raw.store().entries(index + 1, self.last_index() + 1, None, GetEntriesContext::empty(false));
+        entries.unwrap_or_default().into_iter().map(entry_from_raft).collect()
     }
 
     /// The term and index of the last entry, by which logs are compared: the greater one is the newer log.

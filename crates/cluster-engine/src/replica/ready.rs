@@ -3,7 +3,8 @@
 //! raft-rs hands out its work in numbered *readies*. Each ready that writes becomes one batch, `Persist { n }`; each
 //! that does not is attached to the previous batch. Three things wait for a batch: the messages of a follower or
 //! candidate (they promise what the batch holds), the messages of a leader whose term or vote is not durable yet, and
-//! the new state of an installed snapshot.
+//! the new state of an installed snapshot. A heartbeat response promises nothing about the log, so it waits only for the
+//! term and vote.
 
 use raft::eraftpb::{Entry, Message};
 use raft::{Ready, StateRole};
@@ -15,7 +16,7 @@ use super::raft_conversions::{
 use super::raft_node::Replica;
 use super::stored_state::{EntryBody, RaftSnapshot, Write};
 use super::voters::{VoterChange, VoterId, Voters};
-use super::wire::RaftMessage;
+use super::wire::{MessageKind, RaftMessage};
 
 impl Replica {
     /// Everything to do since the last drain, in order. Called after every other call.
@@ -152,7 +153,14 @@ impl Replica {
         self.out.reserve(messages.len() + 1);
         for message in messages.into_iter().filter_map(RaftMessage::from_raft) {
             let waits_for_log = self.metadata_voter == Some(message.to) && !message.entries.is_empty();
-            let batch = if waits_for_log { batch.max(self.log_write) } else { batch };
+            let batch = if waits_for_log {
+                batch.max(self.log_write)
+            } else if message.kind == MessageKind::HeartbeatResponse && !self.config.sabotage.heartbeats_wait_for_log {
+                // Otherwise a slow flush would make the leader believe that it has lost its majority.
+                batch.min(self.vote_write)
+            } else {
+                batch
+            };
             if batch <= self.durable {
                 self.out.push(ReplicaOutput::Send { to: message.to, message });
             } else if self.deferred_messages.len() < MAX_HELD_MESSAGES {
@@ -210,6 +218,7 @@ impl Replica {
             && let Ok(set) = self.raw.apply_conf_change(&change_to_raft(change))
         {
             self.voters = voters_from_raft(&set);
+            self.candidacy = None;
             self.election_timeout_key = None;
             self.history.insert(self.applied, self.voters.clone());
             self.update_has_new_member();

@@ -281,7 +281,7 @@ impl Arbiter {
             return self.on_arbitrated(env, resource, round, win32::ERROR_SUCCESS);
         }
         let may_run = env.membership.local().keeps_running();
-        match env.executor.arbitrate(resource, round, may_run) {
+        match env.executor.arbitrate(cx.state(), resource, round, may_run) {
             ArbitrateAttempt::Wait => {}
             ArbitrateAttempt::Call(call) => env.out.push(*call),
             ArbitrateAttempt::Failed { code, message } => {
@@ -456,6 +456,14 @@ impl Arbiter {
         notice.step = Some(ArbitrationStep::Ended);
         env.out.notice(notice);
         self.back_off_arbitration(env);
+    }
+
+    /// A resource was terminated, closed or fenced. If it had won the quorum device, nothing defends the device any more,
+    /// so the witness stops voting here. That is no failure: this node may arbitrate again at once.
+    pub(crate) fn on_instance_ended(&mut self, env: &mut Environment<'_>, resource: Guid) {
+        if self.owned.take_if(|owned| *owned == resource).is_some() {
+            self.relinquish(env, "the quorum resource has stopped here");
+        }
     }
 
     /// Aborts any arbitration, stops hosting the witness and releases the device.

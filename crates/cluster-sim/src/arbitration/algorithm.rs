@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use cluster_api::Witness;
 use cluster_api::fields::Fields;
 use cluster_api::names;
 use cluster_api::simulation::{Command, Message, Report, VERSION};
@@ -44,6 +45,8 @@ pub enum Error {
 pub struct Algorithm {
     exchange: Exchange,
     pub type_name: String,
+    /// As in a lab, a type of the storage class is a disk witness, and any other is a file share witness.
+    pub witness_kind: Witness,
     /// The file, as a scenario names it; `None` for a type that is linked in.
     pub library: Option<String>,
     /// By name, as text. Lists are separated by commas.
@@ -56,21 +59,28 @@ impl Algorithm {
     /// # Errors
     /// If there is no such type, or it is not quorum-capable.
     pub fn new(exchange: Exchange, type_name: Option<&str>, library: Option<String>) -> Result<Algorithm, Error> {
-        let algorithm = Algorithm { exchange, type_name: String::new(), library, properties: BTreeMap::new() };
+        let algorithm = Algorithm {
+            exchange,
+            type_name: String::new(),
+            witness_kind: Witness::FileShare,
+            library,
+            properties: BTreeMap::new(),
+        };
         let (mut types, mut named, mut capable) = (Vec::new(), Vec::new(), Vec::new());
         for report in algorithm.send(Command::ListTypes)? {
-            let Report::Type { name, is_quorum_capable } = report else { continue };
+            let Report::Type { name, is_quorum_capable, is_storage } = report else { continue };
             types.push(format!("'{name}'"));
             if type_name.is_none_or(|wanted| names::same(wanted, &name)) {
                 named.push(format!("'{name}'"));
-                capable.extend(is_quorum_capable.then_some(name));
+                let kind = if is_storage { Witness::Disk } else { Witness::FileShare };
+                capable.extend(is_quorum_capable.then_some((name, kind)));
             }
         }
         match capable.as_slice() {
-            [name] => Ok(Algorithm { type_name: name.clone(), ..algorithm }),
+            [(name, kind)] => Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm }),
             [] if named.is_empty() => Err(Error::NoSuchType { name: type_name.unwrap_or_default().to_owned(), types }),
             [] => Err(Error::NotQuorumCapable(named)),
-            several => Err(Error::SeveralTypes(several.iter().map(|name| format!("'{name}'")).collect())),
+            several => Err(Error::SeveralTypes(several.iter().map(|(name, _)| format!("'{name}'")).collect())),
         }
     }
 

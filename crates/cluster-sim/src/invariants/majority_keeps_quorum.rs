@@ -2,7 +2,8 @@
 //! nodes loses quorum (event 1177), whether it has to elect a leader or to arbitrate for the witness.
 //!
 //! This is not guaranteed under concurrent faults: cut, lossy or slow links, frozen services, disks too slow for three
-//! writes within a lease, or a second crash. So it is checked only in storms without these.
+//! writes within a lease, or a second crash. So it is checked only in storms without these. Slow disks alone, without a crash, must
+//! not cost a node its quorum either, unless quorum depends on a witness.
 
 use std::collections::VecDeque;
 
@@ -55,6 +56,9 @@ impl MajorityKeepsQuorum {
         let detection = world.state_of(node).map_or(Millis(0), |state| state.config.detection_time());
         let is_recent = |at: &Time| world.now.since(*at).0 < detection.0 * RECENT_DETECTION_TIMES;
         let recent: Vec<&(Time, NodeId)> = self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
+        if world.is_slowness_the_only_fault {
+            return Err(Violation::new("majority_keeps", format!("node {node} lost its lease because of slow disks")));
+        }
         if self.last_other_fault.as_ref().is_some_and(is_recent)
             || recent.len() > 1
             || recent.iter().any(|(_, id)| *id == node)

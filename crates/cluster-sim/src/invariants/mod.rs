@@ -139,7 +139,7 @@ impl Invariants {
         self.refusals.check_replies(cx);
         self.pending_bounded.check(cx)?;
         self.thresholds.check(cx)?;
-        if world.rolling_crashes {
+        if world.rolling_crashes || world.is_slowness_the_only_fault {
             self.majority_keeps_quorum.check(cx)?;
         }
         self.monotonicity.check(cx)

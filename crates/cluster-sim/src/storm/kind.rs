@@ -55,18 +55,21 @@ pub enum Kind {
     /// Every kind of administrative operation, property change and write into the keys of objects, within milliseconds
     /// of faults.
     Administering,
+    /// Every flush on every node takes up to several seconds, and the cluster must settle without faster disks. With odd seeds
+    /// nodes also die; with even seeds there is no other fault, so no node may lose quorum.
+    SlowDisks,
 }
 
 /// An unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links, reconfiguring, surviving, splitting, administering"
+    "'{0}' is not a kind of storm; use one of: any, nodes, freezing, parting, dying, disk, takeover, failing, lying, reading, forcing, clocks, stopping, losing, backups, links, reconfiguring, surviving, splitting, administering, flushing"
 )]
 pub struct UnknownKindError(pub String);
 
 impl Kind {
     /// Every kind of storm.
-    pub const ALL: [Kind; 20] = [
+    pub const ALL: [Kind; 21] = [
         Kind::Any,
         Kind::NodeMajority,
         Kind::Freezing,
@@ -87,6 +90,7 @@ impl Kind {
         Kind::WitnessSurvival,
         Kind::SplitBrain,
         Kind::Administering,
+        Kind::SlowDisks,
     ];
 
     /// Its name on the command line.
@@ -113,6 +117,7 @@ impl Kind {
             Kind::WitnessSurvival => "surviving",
             Kind::SplitBrain => "splitting",
             Kind::Administering => "administering",
+            Kind::SlowDisks => "flushing",
         }
     }
 }
@@ -157,6 +162,7 @@ impl Settings {
             Kind::Reconfiguring => base.for_reconfiguring(),
             Kind::WitnessSurvival => base.for_witness_survival(),
             Kind::SplitBrain => base.for_split_brain(),
+            Kind::SlowDisks => base.for_slow_disks(),
             Kind::Administering => Settings {
                 kills: true,
                 cuts: true,
@@ -176,6 +182,23 @@ impl Settings {
     /// The generated model if it has both nodes and a witness as voters; otherwise node and file share majority.
     fn hybrid_model(self) -> Model {
         if self.model == Model::NodeAndDiskMajority { self.model } else { Model::NodeAndFileShareMajority }
+    }
+
+    fn for_slow_disks(self) -> Settings {
+        // A witness is checked after each of its flushes, so a lease that needs its vote cannot outlast a slow one.
+        let kills = !self.seed.is_multiple_of(2);
+        let needs_witness = kills || self.nodes == 1 || self.model == Model::DiskOnly;
+        let max_disk_ms = 1_000 * (1 + self.seed / 2 % 4);
+        Settings {
+            nodes: self.nodes,
+            model: if needs_witness { Model::NodeMajority } else { self.model },
+            dynamic_quorum: self.dynamic_quorum,
+            kills,
+            rolling_crashes: false,
+            action_interval_ms: 500,
+            fault_rates: FaultRates { max_disk_ms, ..FaultRates::NONE },
+            ..self.for_rolling_crashes()
+        }
     }
 
     fn for_witness_survival(self) -> Settings {

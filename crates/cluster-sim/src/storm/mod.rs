@@ -231,6 +231,7 @@ impl Storm {
         self.world.fault_rates = settings.fault_rates;
         self.world.is_setup_done = true;
         self.world.rolling_crashes = settings.rolling_crashes;
+        self.world.is_slowness_the_only_fault = settings.kind == Kind::SlowDisks && !settings.kills;
         self.world.wrong_clocks = settings.kind == Kind::WrongClocks;
         if let Some(device) = self.world.devices.get_mut(&device) {
             device.max_latency_ms = settings.witness_latency_ms;
@@ -470,7 +471,9 @@ impl Storm {
 
     /// Turns faults off and waits until everything has settled. Returns how long that took, ms.
     fn run_liveness_phase(&mut self, settings: &Settings) -> u64 {
-        self.world.fault_rates = FaultRates::NONE;
+        if settings.kind != Kind::SlowDisks {
+            self.world.fault_rates = FaultRates::NONE;
+        }
         self.world.repair_links();
         self.world.storage_cuts.clear();
         for device in self.world.devices.values_mut() {
@@ -503,7 +506,8 @@ impl Storm {
         } else {
             liveness::unsettled
         };
-        let mut scale = settings.time_scale();
+        // Settling takes a number of detection times and a number of flushes.
+        let mut scale = settings.time_scale().max(self.world.fault_rates.max_disk_ms / 1_000);
         while self.violation.is_none() {
             scale = scale.max(self.world.newest_state().map_or(0, |state| state.longest_grace_timeout().0 / 1_000));
             self.run_for(200 * scale);

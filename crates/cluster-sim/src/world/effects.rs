@@ -1,10 +1,10 @@
 //! Executes engine effects in the world: writes, messages, resource calls, replies.
 
 use cluster_api::call::{Arguments, EntryPoint, MonitorKey, Status};
-use cluster_api::{Guid, Millis, NodeId};
+use cluster_api::{Guid, Millis, NodeId, Time};
 use cluster_engine::replica::{EntryBody, Write};
 use cluster_engine::state::{ClusterState, LogBatch};
-use cluster_engine::{Effect, Event, PeerBody, PeerMessage};
+use cluster_engine::{ApplyMode, Effect, Event, PeerBody, PeerMessage};
 use cluster_view::history::Process;
 
 use super::events::SimEvent;
@@ -21,6 +21,9 @@ pub const DEADLOCK_TIMEOUT: Millis = Millis(3_000);
 const DUPLICATE_DELAY_MS: u64 = 7;
 /// The machine whose copies are altered by a sabotage.
 const TAMPERED_NODE: NodeId = NodeId(2);
+/// The machine that applies entries before they are committed, as the service does. The others do not, so `same_state`
+/// compares both ways.
+const APPLY_AHEAD_NODE: NodeId = NodeId(1);
 
 impl World {
     /// Steps one engine and executes its effects.
@@ -30,6 +33,12 @@ impl World {
         let Some(engine) = &mut machine.engine else { return };
         (self.steps, self.last_stepped) = (self.steps + 1, id);
         let effects = engine.step(now, event);
+        if id == APPLY_AHEAD_NODE
+            && matches!(self.apply_mode, ApplyMode::Traced)
+            && let Some(job) = engine.next_apply_job()
+        {
+            engine.add_prepared(job.run());
+        }
         let incarnation = machine.incarnation;
         self.record_leader(id);
         self.record_step(id, &effects);
@@ -43,6 +52,7 @@ impl World {
                 break;
             }
         }
+        self.run_watchdog(id);
         let Some(machine) = self.machines.get(&id) else { return };
         let Some(engine) = &machine.engine else { return };
         if let Some(due) = engine.next_deadline() {
@@ -51,6 +61,32 @@ impl World {
                 self.wakeups.insert(id, due);
                 self.schedule(due, SimEvent::Wake { node: id, incarnation });
             }
+        }
+    }
+
+    /// Kills the monitors whose resources have not terminated by their fence deadline, and schedules the next check.
+    ///
+    /// The real watchdog also kills monitors whose Terminate has returned. A simulated Terminate leaves nothing behind.
+    pub(super) fn run_watchdog(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|_| !self.sabotage.no_watchdog) else { return };
+        let Some(engine) = &machine.engine else { return };
+        let mut overdue = Vec::new();
+        let mut next_check: Option<Time> = None;
+        for monitor in engine.monitors_running_without_lease() {
+            let deadline = machine.to_world_time(engine.fence_deadline(monitor));
+            if deadline > self.now {
+                next_check = Some(next_check.map_or(deadline, |next| next.min(deadline)));
+            } else if machine.instances.values().any(|instance| instance.monitor == monitor) {
+                overdue.push(monitor);
+            }
+        }
+        if std::mem::replace(&mut machine.next_watchdog_check, next_check) != next_check
+            && let Some(at) = next_check
+        {
+            self.schedule(at, SimEvent::Watchdog { node: id });
+        }
+        for monitor in overdue {
+            self.end_monitor(id, monitor, Event::MonitorFenced { monitor, resources: None });
         }
     }
 

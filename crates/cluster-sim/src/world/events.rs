@@ -55,6 +55,10 @@ pub(super) enum SimEvent {
         monitor: MonitorKey,
         loss: Box<Event>,
     },
+    /// A monitor may have reached its fence deadline.
+    Watchdog {
+        node: NodeId,
+    },
     /// Monitors without a service stop their resources.
     CheckOrphans {
         node: NodeId,
@@ -203,6 +207,7 @@ impl World {
                     self.step(node, *loss);
                 }
             }
+            SimEvent::Watchdog { node } => self.run_watchdog(node),
             SimEvent::CheckOrphans { node, incarnation } => self.check_orphans(node, incarnation),
             SimEvent::Deliver { node, incarnation, event } => {
                 let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };

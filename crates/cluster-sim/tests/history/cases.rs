@@ -411,7 +411,7 @@ fn without_lab(run: &Run, lost: &str, at: u64) -> History {
     let is_known = |record: &Record| match &record.fact {
         Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) => false,
         Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
-        Fact::LastHeard { node } => node == lost,
+        Fact::LastHeard { node } | Fact::Delayed { node, .. } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,
     };
     let mut builder = HistoryBuilder::default();

@@ -176,7 +176,7 @@ impl StepCheck<'_> {
                 !changed_nodes(truth, at, at + SAME_STEP_MS, freezes).is_empty()
             }
             // These explain the sentence before them.
-            "No record tells why" | "Its copy of the database counts from now on" => true,
+            "The cause was not recorded" | "Its copy of the database counts from now on" => true,
             _ if sentence.ends_with(" needed") || sentence.starts_with("Enough votes") => self.incident.is_quorum_lost,
             _ if sentence.starts_with("Quorum was forced on") => {
                 truth.has_change(at, at + SAME_STEP_MS, |a, b| a.force_count < b.force_count)

@@ -170,7 +170,7 @@ fn check_scenarios(folder: &str) {
         }
         // A script loses no message by chance, so all that happens in it has a cause that is known.
         let steps = run.history.incidents.iter().flat_map(|incident| &incident.steps).map(|step| step.text.to_string());
-        let unexplained = steps.filter(|step| step.contains("No record tells why"));
+        let unexplained = steps.filter(|step| step.contains("The cause was not recorded"));
         errors.extend(unexplained.chain(run.error).map(|error| format!("-- {name}: {error}")));
     }
     assert!(errors.is_empty(), "{} of {} scenarios:\n{}", errors.len(), files.len(), errors.join("\n"));

@@ -6,7 +6,7 @@ use cluster_api::{Guid, names};
 use cluster_engine::{Activity, Lineage};
 
 use super::headline::HeadlineContent;
-use super::incidents::{Incidents, Item, StepKind};
+use super::incidents::{Incidents, Item, NodeDelay, StepKind};
 use super::nodes::{NodeTrack, Votes};
 use super::output::{
     CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus, WitnessSpan, WitnessStatus,
@@ -111,6 +111,14 @@ impl HistoryState {
             Fact::Process { node, state } => self.on_process(node, *state),
             Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
+            Fact::Delayed { node, delay, length_ms } => {
+                self.incidents.add_delay(NodeDelay {
+                    node: node.clone(),
+                    delay: *delay,
+                    length_ms: *length_ms,
+                    until: record.at,
+                });
+            }
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::nodes::Votes;
 use super::output::{Incident, IncidentKind, IncidentPhase, Outage};
-use super::record::Cuts;
+use super::record::{Cuts, Delay};
 
 /// How many incidents are kept.
 const MAX_INCIDENTS: usize = 100;
@@ -34,6 +34,38 @@ pub(super) struct Incidents {
     pub(super) of_forcing: Option<u64>,
     /// The time and the incident of the last action, if that was a repair.
     last_repair: Option<(u64, u64)>,
+    /// The delays that may explain a step that is still to come.
+    recent_delays: Vec<NodeDelay>,
+}
+
+/// A time during which a node was held up.
+#[derive(Clone, Debug)]
+pub(super) struct NodeDelay {
+    pub(super) node: String,
+    pub(super) delay: Delay,
+    pub(super) length_ms: u64,
+    pub(super) until: u64,
+}
+
+impl NodeDelay {
+    /// Becomes the cause of `item` if that has no known cause, concerns this node, and happened at about this time.
+    fn explain(&self, kind: StepKind, at: u64, item: &mut Item) {
+        let is_about_node = match kind {
+            StepKind::Silent => item.name == self.node && self.delay == Delay::LateWakeUp,
+            // A node also loses its majority when another node is held up.
+            StepKind::LostContact => true,
+            StepKind::Interrupted => item.node == self.node,
+            _known_cause => false,
+        };
+        // A silence is dated from the last heartbeat before the delay.
+        let from = self.until.saturating_sub(self.length_ms + SAME_INCIDENT_MS);
+        let is_near = (from..=self.until + SAME_INCIDENT_MS).contains(&at);
+        // A slow flush does not delay heartbeats, so a late wake-up is the likelier cause.
+        let weight = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
+        if is_about_node && is_near && item.delay.as_deref().is_none_or(|known| weight(known) < weight(self)) {
+            item.delay = Some(Box::new(self.clone()));
+        }
+    }
 }
 
 /// An incident before it is put into words.
@@ -81,6 +113,8 @@ pub(super) struct Item {
     pub(super) cuts: Option<Box<Cuts>>,
     pub(super) votes: Option<Votes>,
     pub(super) outage: Option<Outage>,
+    /// The delay that explains a step whose cause is otherwise unknown.
+    pub(super) delay: Option<Box<NodeDelay>>,
 }
 
 impl Item {
@@ -277,6 +311,17 @@ impl Incidents {
         number
     }
 
+    /// Adds a delay. A node reports one only when it is over, so the steps that it explains may be there already.
+    pub(super) fn add_delay(&mut self, delay: NodeDelay) {
+        for step in self.list.iter_mut().flat_map(|draft| &mut draft.steps) {
+            for item in &mut step.items {
+                delay.explain(step.kind, step.at, item);
+            }
+        }
+        self.recent_delays.retain(|earlier| earlier.until + SAME_INCIDENT_MS >= delay.until);
+        self.recent_delays.push(delay);
+    }
+
     /// Adds a forced quorum. It takes the place of the start of that node in the incident `of_node`.
     pub(super) fn add_forced(&mut self, now: u64, node: &str, of_node: Option<u64>) -> u64 {
         let is_start = |step: &Step| step.kind == StepKind::Started && step.items.iter().all(|item| item.name == node);
@@ -322,6 +367,9 @@ impl Incidents {
 
     /// Adds to an incident, if it is still kept. What is alike, close in time and follows the same action is told in one step.
     pub(super) fn add(&mut self, number: u64, now: u64, kind: StepKind, mut item: Item) {
+        for delay in &self.recent_delays {
+            delay.explain(kind, now, &mut item);
+        }
         if kind.is_action() {
             self.last_repair = (kind.phase() == IncidentPhase::Repair).then_some((now, number));
         }

@@ -42,6 +42,17 @@ pub enum Fact {
     NodeDeleted { node: String },
     /// From a lab or the simulator: all that is cut now.
     Cuts(Cuts),
+    /// From a node: it was held up for this long, until the time of the record.
+    Delayed { node: String, delay: Delay, length_ms: u64 },
+}
+
+/// What held a node up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Delay {
+    /// Its Cluster service did not run when a timer was due.
+    LateWakeUp,
+    /// Its disk was slow to flush a write.
+    SlowFlush,
 }
 
 /// What a node knows about itself.

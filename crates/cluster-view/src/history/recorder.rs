@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use cluster_api::{Guid, Time};
+use cluster_api::{Guid, Millis, Time};
 use cluster_engine::{Activity, Effect, Engine};
 
 use super::observer::{NodeObserver, StateObserver};
-use super::record::{Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version};
+use super::record::{Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version};
 
 /// How many records a node keeps. Of older ones it keeps the latest of each object.
 const MAX_RECORDS: usize = 10_000;
@@ -48,12 +48,19 @@ impl Recorder {
         }
     }
 
-    /// Records what the engine's last step has changed. Called after every step, with its time and its effects.
-    pub fn observe(&mut self, now: Time, engine: &Engine, effects: &[Effect]) {
+    /// Records what the engine's last step has changed. Called after every step, with its effects. The step was at `at` by
+    /// the history's clock and at `now` by the engine's.
+    pub fn observe(&mut self, at: Time, now: Time, engine: &Engine, effects: &[Effect]) {
         let mut records = Vec::new();
-        self.replicated.observe(now, engine, effects, &mut records);
-        self.own.observe(now, now, engine, effects, &mut records);
+        self.replicated.observe(at, engine, effects, &mut records);
+        self.own.observe(at, now, engine, effects, &mut records);
         self.append(records);
+    }
+
+    /// Records a delay of this node that ended at `at`.
+    pub fn record_delay(&mut self, at: Time, delay: Delay, length: Millis) {
+        let fact = Fact::Delayed { node: self.node.clone(), delay, length_ms: length.0 };
+        self.append(vec![Record { at: at.0, fact }]);
     }
 
     pub(super) fn append(&mut self, records: Vec<Record>) {
@@ -100,6 +107,7 @@ impl CompactedState {
             Fact::RecordsBegin { .. }
             | Fact::RecordsEnd { .. }
             | Fact::LastHeard { .. }
+            | Fact::Delayed { .. }
             | Fact::Process { .. }
             | Fact::NodeDeleted { .. }
             | Fact::Cuts(_) => {}

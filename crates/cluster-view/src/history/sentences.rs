@@ -6,7 +6,7 @@ use super::WITNESS;
 use super::incidents::{Draft, Item, Step, StepKind};
 use super::nodes::Votes;
 use super::output::{Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, Text};
-use super::record::Cuts;
+use super::record::{Cuts, Delay};
 use super::text::{
     CutStatus, MAX_NAMES, format_duration, list, names_or_count, node, nodes, plural, role, roles, text,
 };
@@ -331,6 +331,17 @@ impl Step {
         IncidentStep { at: self.at, phase: self.kind.phase(), label: self.label(), text, why }
     }
 
+    /// The sentence about the longest delay that explains this step, or `unknown` if there is none.
+    fn delay_or(&self, unknown: Text) -> Text {
+        let delays = self.items.iter().filter_map(|item| item.delay.as_deref());
+        let Some(longest) = delays.max_by_key(|delay| delay.length_ms) else { return unknown };
+        let length = format_duration(longest.length_ms);
+        match longest.delay {
+            Delay::LateWakeUp => text!("The Cluster service of {} was stalled for {}.", node(&longest.node), length),
+            Delay::SlowFlush => text!("The disk of {} took {} to flush a write.", node(&longest.node), length),
+        }
+    }
+
     /// Its parts, each with the objects of one place: two lists in a sentence would be read as pairs.
     fn by_place(&self) -> Vec<Step> {
         let is_whole =
@@ -371,10 +382,16 @@ impl Step {
             }
             StepKind::Silent => {
                 let (it, was) = (self.word("it", "they"), self.word("was", "were"));
-                vec![text!("*{}.*", clause), ran, text!("Whether {} died or {} cut off is not known.", it, was)]
+                vec![
+                    text!("*{}.*", clause),
+                    ran,
+                    self.delay_or(text!("Whether {} died or {} cut off is not known.", it, was)),
+                ]
             }
-            StepKind::LostContact => vec![text!("*{}.*", clause), text!("No record tells why.")],
-            StepKind::Interrupted => vec![text!("*{}* on {}.", clause, places()), text!("No record tells why.")],
+            StepKind::LostContact => vec![text!("*{}.*", clause), self.delay_or(text!("The cause was not recorded."))],
+            StepKind::Interrupted => {
+                vec![text!("*{}* on {}.", clause, places()), self.delay_or(text!("The cause was not recorded."))]
+            }
             StepKind::ShutDown => vec![text!("*{}*{}.", clause, reason)],
             StepKind::StoppedByPolicy => vec![text!("*{}* on {}{}.", clause, places(), reason)],
             StepKind::Failed => vec![text!("*{}* in {}, on {}{}.", clause, roles(self.roles()), places(), reason)],

@@ -1,7 +1,7 @@
 //! The node's monotonic clock, and waits that end when the code that waits is told to stop.
 
 use std::cell::RefCell;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::progress::Worker;
@@ -15,7 +15,7 @@ thread_local! {
 /// The monotonic clock of this node. Clones are the same clock.
 ///
 /// It goes on while the machine is paused. The clocks of two nodes have different origins and may run at different
-/// rates, so a reading means nothing to another node.
+/// rates, so a reading means nothing to another node. In a lab it leaves out stalls of the whole computer.
 #[derive(Clone, Debug)]
 pub struct Clock {
     context: Context,
@@ -29,12 +29,12 @@ impl Context {
 }
 
 impl Clock {
-    /// The time since an arbitrary origin. In the simulator it advances in milliseconds.
+    /// The time since an arbitrary origin. In the simulator it advances in milliseconds, and in a lab in steps of
+    /// about 25 ms.
     pub fn now(&self) -> Duration {
-        static ORIGIN: OnceLock<Instant> = OnceLock::new();
         match &self.context.arbitration().scheduler {
             Some(scheduler) => scheduler.now(),
-            None => ORIGIN.get_or_init(Instant::now).elapsed(),
+            None => real_now(),
         }
     }
 
@@ -45,8 +45,48 @@ impl Clock {
     /// Pass it on with `?`.
     pub fn sleep(&self, duration: Duration) -> Result<(), Failure> {
         self.context.arbitration().scheduler.iter().try_for_each(|scheduler| scheduler.check_thread())?;
-        if current_worker().unwrap_or_default().sleep_for(duration) { Ok(()) } else { Err(Failure::stopped()) }
+        let worker = current_worker().unwrap_or_default();
+        let started = self.now();
+        let mut remaining = duration;
+        while worker.sleep_for(remaining) {
+            // A lab's clock may have stood still during the wait.
+            remaining = duration.saturating_sub(self.now().saturating_sub(started));
+            if remaining.is_zero() || self.context.arbitration().scheduler.is_some() {
+                return Ok(());
+            }
+        }
+        Err(Failure::stopped())
     }
+}
+
+/// The lab's time if it can be read, and otherwise the last reading plus the time since then.
+fn real_now() -> Duration {
+    static LAST_READING: Mutex<Option<(Instant, Duration)>> = Mutex::new(None);
+    let mut last = LAST_READING.lock().unwrap_or_else(PoisonError::into_inner);
+    let now = Instant::now();
+    let (read_at, previous) = last.unwrap_or((now, Duration::ZERO));
+    let reading = lab_time().unwrap_or(previous + (now - read_at)).max(previous);
+    *last = Some((now, reading));
+    reading
+}
+
+/// The time on the clock that the processes of a lab share, which starts at the wall-clock time; `None` outside a lab.
+///
+/// `wolfden_os::lab_clock` defines the file. It is read here so that resource libraries do not depend on that crate.
+pub(super) fn lab_time() -> Option<Duration> {
+    const READ_ATTEMPTS: usize = 100;
+    let path = std::env::var("WOLFDEN_LAB_CLOCK").ok()?;
+    // Under Wine, drive Z: is the file system of the host.
+    let path = if cfg!(windows) { format!("Z:{path}") } else { path };
+    for _ in 0..READ_ATTEMPTS {
+        let bytes = std::fs::read(&path).ok()?;
+        // The two halves differ while the file is being written.
+        let (state, copy) = bytes.split_at(bytes.len() / 2);
+        if state == copy {
+            return Some(Duration::from_millis(u64::from_le_bytes(*state.first_chunk()?)));
+        }
+    }
+    None
 }
 
 /// Runs `body`, in which [`Clock::sleep`] ends when `worker` is asked to stop.

@@ -140,7 +140,8 @@ impl DeviceBackend for FolderDevice {
                     state.disconnect(holder);
                 }
             }
-            let now_ms = u64::try_from(wall_time().as_millis()).unwrap_or(u64::MAX);
+            let now = super::clock::lab_time().unwrap_or_else(wall_time);
+            let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
             let answer = state.apply(&self.initiator, request, now_ms);
             if state == before || self.publish(version + 1, &state)? {
                 *was_cut = false;

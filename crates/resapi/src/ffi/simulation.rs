@@ -59,7 +59,11 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
     match command {
         Command::ListTypes => entries
             .iter()
-            .map(|entry| Report::Type { name: entry.name.to_owned(), is_quorum_capable: entry.is_quorum_capable })
+            .map(|entry| Report::Type {
+                name: entry.name.to_owned(),
+                is_quorum_capable: entry.is_quorum_capable,
+                is_storage: entry.is_storage,
+            })
             .collect(),
         Command::Open { type_name, initiator, properties, now_ms, is_watched } => {
             match entries.iter().find(|entry| cluster_api::names::same(entry.name, &type_name)) {

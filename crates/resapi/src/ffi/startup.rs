@@ -21,6 +21,7 @@ use crate::{ANY_TYPE, ResourceType};
 pub struct TypeEntry {
     pub(super) name: &'static str,
     pub(super) is_quorum_capable: bool,
+    pub(super) is_storage: bool,
     pub(super) descriptor: fn() -> &'static TypeDescriptor,
     /// Version and table, newest first.
     tables: [(u32, &'static CLRES_FUNCTION_TABLE); 4],
@@ -35,7 +36,13 @@ impl TypeEntry {
             (CLRES_VERSION_V2_00, FunctionTables::<T>::V2),
             (CLRES_VERSION_V1_00, FunctionTables::<T>::V1),
         ];
-        Self { name: T::NAME, is_quorum_capable: T::QUORUM_CAPABLE, descriptor: TypeDescriptor::for_type::<T>, tables }
+        Self {
+            name: T::NAME,
+            is_quorum_capable: T::QUORUM_CAPABLE,
+            is_storage: matches!(T::CLASS, crate::ResourceClass::Storage),
+            descriptor: TypeDescriptor::for_type::<T>,
+            tables,
+        }
     }
 
     /// The newest table in the monitor's version range.

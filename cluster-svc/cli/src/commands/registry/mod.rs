@@ -8,8 +8,12 @@ use std::path::Path;
 
 use anyhow::Result;
 use clusreg::reg_text;
+use cluster_api::rpc::Kind;
+use cluster_api::Refusal;
 use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use cluster_api::registry::Value;
 use cluster_client::rest::ImportOptions;
+use cluster_engine::state::properties;
 use cluster_node::store::registry_export::RegistryCopy;
 use cluster_view::{ImportView, KeyView, RegistryValue, rfc3339};
 
@@ -30,7 +34,15 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
             let kind = clusreg::parse_value_type(&kind).map_err(|e| usage_error(format!("--type: {e}.")))?;
             let value = property_args::parse_value(kind, &value).map_err(|e| usage_error(format!("'{name}': {e}.")))?;
             let values = vec![RegistryValue::new(&name, &value)];
-            session.change(session.client.set_registry_values(&normalize_key_path(&path), values)).await
+            let path = normalize_key_path(&path);
+            session.change(session.client.set_registry_values(&path, values)).await?;
+            if let Some(refusal) = invalid_property_value(&path, &name, &value) {
+                eprintln!(
+                    "cluster: warning: the value was stored, but it is not valid for this property. {}",
+                    refusal.message
+                );
+            }
+            Ok(())
         }
         Registry::Delete { path, name, tree } => {
             session.change(session.client.delete_from_registry(&normalize_key_path(&path), name.as_deref(), tree)).await
@@ -39,6 +51,22 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
         Registry::Export { path, output, dir: _ } => export(session, &path, output.as_deref()).await,
         Registry::Import { file, dry_run, exact } => import(session, &file, dry_run, exact).await,
     }
+}
+
+/// Why `value` would be refused as a common property, if this registry value holds one. The registry accepts any value.
+fn invalid_property_value(path: &str, name: &str, value: &Value) -> Option<Refusal> {
+    let path = path.to_ascii_lowercase();
+    let kind = match path.split('\\').collect::<Vec<_>>()[..] {
+        [""] => Kind::Cluster,
+        ["nodes", _] => Kind::Node,
+        ["groups", _] => Kind::Group,
+        ["resources", _] => Kind::Resource,
+        ["resourcetypes", _] => Kind::ResourceType,
+        ["networks", _] => Kind::Network,
+        _ => return None,
+    };
+    properties::find(kind, name).filter(|property| !property.read_only)?;
+    properties::check(kind, name, Some(value)).err()
 }
 
 /// On the command line `/` and `\` both separate keys.

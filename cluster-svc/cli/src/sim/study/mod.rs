@@ -23,7 +23,7 @@ use self::workers::Workers;
 use super::progress_bar::Progress;
 use super::{cpu_time, load_source};
 use crate::args::{self, Availability, Merge, StudyRuns};
-use crate::error::{PathContext, into_usage_error, usage_error};
+use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
 use crate::output::write_text;
 use crate::scenario::read_scenario;
 
@@ -34,6 +34,7 @@ const MAX_ROWS: u64 = 2_000_000;
 
 /// Runs a scenario at every combination of the parameters.
 pub(super) fn scenario(options: &args::Study, is_json: bool, out: &mut dyn Write) -> Result<u8> {
+    check_outputs(&options.file, &options.runs.outputs)?;
     let text = read_scenario(&options.file).with_path(&options.file)?;
     let study = Study::of_scenario(&text, &options.vary, seeds(&options.runs)).map_err(into_usage_error)?;
     let command = vec!["study".to_owned(), options.file.display().to_string()];
@@ -44,6 +45,9 @@ pub(super) fn scenario(options: &args::Study, is_json: bool, out: &mut dyn Write
 
 /// Runs a given cluster, or one of each size and quorum model, under random failures.
 pub(super) fn availability(options: &Availability, is_json: bool, out: &mut dyn Write) -> Result<u8> {
+    if let Some(file) = &options.file {
+        check_outputs(file, &options.runs.outputs)?;
+    }
     let mut command = vec!["availability".to_owned()];
     command.extend(options.file.iter().map(|file| file.display().to_string()));
     command.extend(["--minutes".to_owned(), options.minutes.to_string()]);
@@ -81,6 +85,7 @@ pub(super) fn availability(options: &Availability, is_json: bool, out: &mut dyn 
 pub(super) fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     let mut by_run: BTreeMap<u64, Row> = BTreeMap::new();
     for file in &options.files {
+        check_outputs(file, &options.outputs)?;
         for row in row_files::read(file).with_path(file)? {
             if by_run.values().next().is_some_and(|first| first.study != row.study) {
                 return Err(usage_error(format!(
@@ -100,6 +105,10 @@ pub(super) fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Resu
     let mut files = ResultFiles::create(&options.outputs, groups)?;
     rows.iter().try_for_each(|row| files.write_row(row))?;
     finish(&rows, files, is_json, out).map(|()| 0)
+}
+
+fn check_outputs(input: &std::path::Path, outputs: &args::StudyOutputs) -> Result<()> {
+    refuse_overwriting_input(input, &[&outputs.csv, &outputs.jsonl, &outputs.html, &outputs.svg])
 }
 
 fn seeds(options: &StudyRuns) -> Seeds {

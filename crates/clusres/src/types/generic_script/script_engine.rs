@@ -13,11 +13,12 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::win32;
 use resapi::{Failure, RegistryKey, Value};
 use wolfden_os::admission::blocking::{self, Connection};
+use wolfden_os::lab_clock::Instant;
 
 use super::error_codes::{describe_error, describe_returned};
 use super::value_to_text;

@@ -63,6 +63,10 @@ impl ClusterState {
                 .with_fact("Node", name));
             }
             Some(node) => node.id,
+            None if cluster_api::names::same(name, &self.config.name) => {
+                let text = format!("'{name}' is the name of the cluster. Choose another name for the node.");
+                return Err(Refusal::new(win32::ERROR_INVALID_NAME, text));
+            }
             None => {
                 self.check_add_evict_delay(name, effects)?;
                 let Some(free) = (1..).map(NodeId).take(limits::NODES).find(|id| !self.nodes.contains_key(id)) else {

@@ -29,7 +29,8 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
     }
     if mode != WitnessMode::ByHand {
         symbols.resources.push(name.clone());
-        symbols.devices.push((name.clone(), Witness::Disk));
+        // Its kind is known only when its type has been loaded.
+        symbols.devices.extend([Witness::Disk, Witness::FileShare].map(|kind| (name.clone(), kind)));
     }
     Ok(StepKind::Setup(Setup::OwnWitness(OwnWitness { name, type_name, library, mode, time_max, values })))
 }

@@ -3,7 +3,7 @@
 //! Those of arbitration never end a run, nor does any other once the witness is `trusted`. The scenario fails at its end
 //! for each that it has not expected.
 
-use cluster_api::{Operation, Witness};
+use cluster_api::Operation;
 use cluster_engine::quorum::HYBRID_SIZE;
 
 use super::error::{Mismatch, SimError};
@@ -55,6 +55,7 @@ impl SimRunner {
         let algorithm = witness.values.iter().fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
         algorithm.calibrate()?;
         let type_name = algorithm.type_name.clone();
+        let kind = algorithm.witness_kind;
         let id = self.world()?.next_guid();
         let resource = (witness.mode != WitnessMode::ByHand).then_some(id);
         self.world()?.add_own_witness(&witness.name, resource, algorithm, witness.time_max);
@@ -65,7 +66,7 @@ impl SimRunner {
             self.world()?.sabotage.witness_ignores_failed_check = true;
             self.invariants.tolerated = Some(Vec::new());
         }
-        self.world()?.add_device(id, Witness::Disk, ArbitrationTiming::DISK);
+        self.world()?.add_device(id, kind, ArbitrationTiming::DISK);
         if !self.newest_state()?.types.contains_key(&cluster_api::names::fold(&type_name)) {
             let (name, display_name, dll_name) = (type_name.clone(), type_name.clone(), "simulated.dll".to_owned());
             let (looks_alive_ms, is_alive_ms) = (LOOKS_ALIVE_MS, IS_ALIVE_MS);
@@ -83,7 +84,7 @@ impl SimRunner {
             &Condition::State { name: witness.name.clone(), state: "Online".to_owned(), on: None },
             SETUP_TIMEOUT,
         )?;
-        let (resource, kind) = (Some(id.into()), Some(Witness::Disk));
+        let (resource, kind) = (Some(id.into()), Some(kind));
         self.submit_setup(Operation::SetQuorum { resource, kind, size: HYBRID_SIZE, path: String::new() }, None)?;
         self.wait(&Condition::Settled, SETUP_TIMEOUT)
     }

@@ -1,0 +1,83 @@
+//! Decides what the watchdog watches, and until when (docs/membership.md).
+//!
+//! A monitor is watched from its first Online call until it exits, whatever Offline and Terminate have reported. A monitor
+//! that has only opened resources or arbitrated is not watched, so a node without quorum can still win it.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use cluster_api::call::MonitorKey;
+use cluster_api::{Millis, Time};
+use cluster_engine::Engine;
+
+use super::Monitors;
+use crate::wine::host_selection::{MonitorHost, MonitorKind};
+
+/// A deadline that has grown by less than this is not published yet. It is a fraction of the time that Terminate has.
+const MIN_EXTENSION: Millis = Millis(20);
+
+impl Monitors {
+    /// Brings the watchdog's deadlines up to date. Called after every step of the engine.
+    ///
+    /// Calls are written to a monitor by a task on the same thread, so an Online call cannot overtake its deadline.
+    ///
+    /// # Errors
+    /// When there is no watchdog any more. The node must then stop.
+    pub(crate) fn publish_fence_deadlines(&mut self, engine: &Engine) -> io::Result<()> {
+        let now = self.config.clock.now();
+        // The shared monitor never hosts an isolated group, so its deadline is that of the node.
+        let node_deadline = engine.fence_deadline(MonitorKey::Shared);
+        let has_right = now < node_deadline && engine.runs_until().is_some_and(|until| now < until);
+        let is_current = |published: Time| published <= node_deadline && node_deadline < published + MIN_EXTENSION;
+        if has_right && self.published_deadline.is_some_and(is_current) {
+            return Ok(());
+        }
+        self.published_deadline = Some(node_deadline);
+
+        let watched = self.running.iter().filter(|(_, monitor)| monitor.has_run_resources);
+        let mut deadlines: BTreeMap<_, Time> =
+            watched.map(|(host, monitor)| (monitor.process.tree.clone(), engine.fence_deadline(host.key))).collect();
+
+        let wine_monitors = self.running.iter().filter(|(host, _)| host.kind == MonitorKind::Wine);
+        if let Some(session) = self.wine_session.as_ref().filter(|session| !session.has_exited())
+            && (has_right || self.watchdog.is_watching(&session.tree))
+        {
+            let latest = deadlines.values().copied().fold(node_deadline, Time::max);
+            let session_deadline = if self.watchdog.is_fenced(&session.tree) {
+                Time(0)
+            } else if latest > node_deadline {
+                // Windows services belong to the session, not to a monitor. So the session survives for an isolated group
+                // only if the other resources under Wine have stopped.
+                self.earliest_wine_deadline(engine).unwrap_or(latest)
+            } else {
+                node_deadline
+            };
+            deadlines.insert(session.tree.clone(), session_deadline);
+            // No monitor under Wine can outlive the session.
+            for (_, monitor) in wine_monitors {
+                let deadline = deadlines.entry(monitor.process.tree.clone()).or_insert(session_deadline);
+                *deadline = session_deadline.min(*deadline);
+            }
+        } else {
+            // A monitor that was fenced with its session stays so until its exit has been handled.
+            for (_, monitor) in wine_monitors.filter(|(_, monitor)| self.watchdog.is_fenced(&monitor.process.tree)) {
+                deadlines.insert(monitor.process.tree.clone(), Time(0));
+            }
+        }
+        self.watchdog.set_deadlines(deadlines)
+    }
+
+    /// The earliest deadline of the resources that may be running under Wine.
+    fn earliest_wine_deadline(&self, engine: &Engine) -> Option<Time> {
+        let hosts = engine.activities().filter_map(|(resource, _)| self.index.get(&resource));
+        hosts.filter(|host| host.kind == MonitorKind::Wine).map(|host| engine.fence_deadline(host.key)).min()
+    }
+
+    /// Puts a monitor under the watchdog, because it is about to run a resource.
+    pub(super) fn start_watching(&mut self, host: MonitorHost) {
+        if let Some(monitor) = self.running.get_mut(&host).filter(|monitor| !monitor.has_run_resources) {
+            monitor.has_run_resources = true;
+            self.published_deadline = None;
+        }
+    }
+}

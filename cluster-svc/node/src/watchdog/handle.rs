@@ -1,0 +1,113 @@
+//! The Cluster service's side of the watchdog.
+
+use std::collections::BTreeMap;
+use std::io::{self, PipeWriter, Write};
+use std::process::Stdio;
+
+use cluster_api::Time;
+use tokio::process::{Child, Command};
+
+use super::{ProcessTree, SUBCOMMAND, Watch};
+use crate::clock::lab_clock_env;
+use crate::lifecycle::process_files;
+use crate::monitors::process::MonitorConfig;
+use crate::security::cluster_secret::SECRET_VARIABLE;
+
+/// The node's watchdog, and the deadlines that it has been given. No method waits for the watchdog.
+pub(crate) struct Watchdog {
+    config: MonitorConfig,
+    process: Child,
+    input: PipeWriter,
+    deadlines: BTreeMap<ProcessTree, Time>,
+}
+
+impl Watchdog {
+    /// Starts a watchdog that watches nothing yet. It exits after this handle is dropped, once its processes are gone.
+    pub(crate) fn start(config: &MonitorConfig) -> io::Result<Watchdog> {
+        let (reader, input) = io::pipe()?;
+        rustix::io::ioctl_fionbio(&input, true)?;
+        // Room for the deadlines of thousands of monitors. The default size holds those of about 500.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::pipe::fcntl_setpipe_size(&input, 512 * 1024);
+        let process = Command::new(&config.executable)
+            .arg(SUBCOMMAND)
+            .arg(&config.run_dir)
+            .envs(lab_clock_env())
+            .env_remove(SECRET_VARIABLE)
+            // A signal to the service's process group, such as Ctrl-Z or `lab freeze`, must not reach it.
+            .process_group(0)
+            .stdin(reader)
+            .stdout(Stdio::null())
+            .spawn()?;
+        if let Err(error) = process_files::record(&config.run_dir, SUBCOMMAND, process.id().unwrap_or(0)) {
+            config.log.warning("CS", format!("the process file of the watchdog was not written: {error}"));
+        }
+        Ok(Watchdog { config: config.clone(), process, input, deadlines: BTreeMap::new() })
+    }
+
+    /// Whether the tree's deadline has passed, so that the watchdog has killed it or is about to. That is final.
+    pub(crate) fn is_fenced(&self, tree: &ProcessTree) -> bool {
+        self.deadlines.get(tree).is_some_and(|deadline| *deadline <= self.config.clock.now())
+    }
+
+    pub(crate) fn is_watching(&self, tree: &ProcessTree) -> bool {
+        self.deadlines.contains_key(tree)
+    }
+
+    /// Replaces all deadlines, except those that have passed. A tree that is left out is no longer watched.
+    ///
+    /// # Errors
+    /// When the watchdog has failed and cannot be replaced.
+    pub(crate) fn set_deadlines(&mut self, mut deadlines: BTreeMap<ProcessTree, Time>) -> io::Result<()> {
+        let previous = self.deadlines.clone();
+        // If a deadline passes while its renewal is being written, the watchdog may have acted on either. The second round
+        // restores that deadline, so that both sides agree.
+        for _ in 0..2 {
+            let now = self.config.clock.now();
+            for (tree, deadline) in &mut deadlines {
+                if let Some(passed) = previous.get(tree).filter(|at| **at <= now) {
+                    *deadline = *passed;
+                }
+            }
+            if let Err(error) = self.send_changes(&deadlines) {
+                self.restart(&deadlines, &error.to_string())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Replaces the watchdog if it has exited.
+    ///
+    /// # Errors
+    /// When another one cannot be started.
+    pub(crate) fn restart_if_exited(&mut self) -> io::Result<()> {
+        match self.process.try_wait()? {
+            Some(status) => self.restart(&self.deadlines.clone(), &status.to_string()),
+            None => Ok(()),
+        }
+    }
+
+    fn restart(&mut self, deadlines: &BTreeMap<ProcessTree, Time>, reason: &str) -> io::Result<()> {
+        self.config.log.warning("CS", format!("the watchdog has failed ({reason}); starting another one"));
+        // It may have exited already.
+        let _ = self.process.start_kill();
+        *self = Watchdog::start(&self.config)?;
+        self.send_changes(deadlines)
+    }
+
+    fn send_changes(&mut self, deadlines: &BTreeMap<ProcessTree, Time>) -> io::Result<()> {
+        let removed = self.deadlines.keys().filter(|tree| !deadlines.contains_key(tree));
+        let changed = deadlines.keys().filter(|tree| self.deadlines.get(tree) != deadlines.get(tree));
+        let mut lines = Vec::new();
+        for tree in removed.chain(changed) {
+            let deadline_ms = deadlines.get(tree).map(|at| self.config.clock.shared_time_ms(*at));
+            serde_json::to_writer(&mut lines, &Watch { tree: tree.clone(), deadline_ms })?;
+            lines.push(b'\n');
+        }
+        if !lines.is_empty() {
+            self.input.write_all(&lines)?;
+            self.deadlines.clone_from(deadlines);
+        }
+        Ok(())
+    }
+}
