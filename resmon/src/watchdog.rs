@@ -83,7 +83,12 @@ impl CallTable {
 
     /// Removes a call that has returned.
     pub(crate) fn end(&mut self, id: CallId) -> Option<CallInfo> {
-        self.calls.remove(&id).map(|running| running.info)
+        let running = self.calls.remove(&id)?;
+        if self.calls.is_empty() {
+            // An emptied map keeps more than a kilobyte, and every resource has a table.
+            self.calls = BTreeMap::new();
+        }
+        Some(running.info)
     }
 
     /// Returns the calls that have exceeded their timeout and were not returned before.

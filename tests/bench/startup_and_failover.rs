@@ -15,6 +15,7 @@ use crate::baselines::{corosync, etcd};
 use crate::benchmark::{Baseline, BaselineKind, Benchmark, Measurement, Scale, Target};
 use crate::cpu_time::process_cpu_ms;
 
+const MB_PER_MIB: f64 = 1.048_576;
 /// Resources per group.
 pub(crate) const RESOURCES_PER_GROUP: u32 = 20;
 /// A size that Pacemaker can also start on 2 cores; with 1,000 its daemons time each other out. Each of 3 nodes has two
@@ -43,20 +44,26 @@ pub(crate) const ROWS: &[Benchmark] = &[
         target: Target::AtMost(0.2),
     },
     Benchmark {
-        name: "the same with 10,000 resources, if detection takes 3 s (with a lab's usual 1 s, quorum is lost)",
+        name: "the same with 8,000 resources",
         unit: "s",
-        measure: |scale| with_resources(scale.pick(10_000, 500), |lab, _| failover_secs(with_slower_detection(lab))),
+        measure: |scale| with_resources(scale.pick(8_000, 500), |lab, _| failover_secs(lab)),
         baselines: &[],
-        target: Target::AtMost(5.0),
+        // Eight times the aim for 1,000 resources.
+        target: Target::AtMost(1.6),
     },
     Benchmark {
-        name: "anonymous memory of a lab with 10,000 resources, the more of before and after that failover",
+        name: "anonymous memory of a lab with 8,000 resources, the more of before and after that failover",
         unit: "MB",
-        measure: |scale| {
-            with_resources(scale.pick(10_000, 500), |lab, _| memory_around_failover_mb(with_slower_detection(lab)))
-        },
+        measure: |scale| with_resources(scale.pick(8_000, 500), |lab, _| memory_around_failover_mb(lab)),
         baselines: &[],
-        target: Target::AtMost(1_000.0),
+        target: Target::AtMost(700.0),
+    },
+    Benchmark {
+        name: "anonymous memory of a lab with 100 resources after 10,000 group moves",
+        unit: "MB",
+        measure: |scale| memory_after_moves_mb(scale.pick(10_000, 200)),
+        baselines: &[],
+        target: Target::AtMost(200.0),
     },
     Benchmark {
         name: "120 resources of a lab online, 3 nodes",
@@ -152,7 +159,7 @@ fn with_resources(count: u32, measure: impl FnOnce(&Lab, f64) -> Measurement) ->
             scope.spawn(move || {
                 let client = RestClient::new(url);
                 for (number, group) in names.iter().enumerate().skip(first).step_by(CREATING_CLIENTS) {
-                    create_group(&client, number, group);
+                    create_group(&client, number, group, RESOURCES_PER_GROUP);
                 }
             });
         }
@@ -164,13 +171,14 @@ fn with_resources(count: u32, measure: impl FnOnce(&Lab, f64) -> Measurement) ->
     }
     wait_until_online(&lab, None);
     let measurement = measure(&lab, started_at.elapsed().as_secs_f64());
-    lab.shutdown();
+    // An orderly shutdown of thousands of resources can take longer than `Lab::shutdown` waits.
+    lab.cut_power();
     measurement
 }
 
-fn create_group(client: &RestClient, number: usize, group: &str) {
+fn create_group(client: &RestClient, number: usize, group: &str, resources: u32) {
     groups::create(client, group);
-    for last in 1..=RESOURCES_PER_GROUP {
+    for last in 1..=resources {
         let address = json!({ "Address": format!("127.{}.{}.{last}", 79 + number / 256, number % 256) });
         groups::create_resource(client, group, &format!("{group} {last}"), "IP Address", address);
     }
@@ -185,12 +193,6 @@ fn wait_until_online(lab: &Lab, lost: Option<&str>) {
         let (online, pending): (Vec<&Value>, Vec<&Value>) = bench_groups.partition(is_online);
         !online.is_empty() && pending.is_empty()
     });
-}
-
-/// Moving thousands of resources keeps a service from its heartbeats for longer than a lease of 1 s lasts (docs/speed.md).
-fn with_slower_detection(lab: &Lab) -> &Lab {
-    groups::set_properties(lab, "/cluster", json!({ "SameSubnetThreshold": 12 }));
-    lab
 }
 
 /// Kills a node. It is an error if that interrupts a resource on another one.
@@ -224,7 +226,30 @@ fn online_for_ms(lab: &Lab, except: &str) -> BTreeMap<String, f64> {
 fn memory_around_failover_mb(lab: &Lab) -> Measurement {
     let before = anonymous_memory_mib(lab);
     failover_secs(lab)?;
-    Ok(before.max(anonymous_memory_mib(lab)) * 1.048_576)
+    Ok(before.max(anonymous_memory_mib(lab)) * MB_PER_MIB)
+}
+
+/// Moves 20 groups of 5 resources from node to node, `moves` times in all.
+fn memory_after_moves_mb(moves: u32) -> Measurement {
+    const GROUPS: usize = 20;
+    let test_dir = TestDir::new();
+    let lab = Lab::up(&test_dir, 3);
+    std::thread::scope(|scope| {
+        for number in 0..GROUPS {
+            let client = RestClient::new(lab.url());
+            scope.spawn(move || {
+                let group = format!("G{number}");
+                create_group(&client, number, &group, 5);
+                groups::bring_online(&client, &group);
+                for _ in 0..moves as usize / GROUPS {
+                    client.post_and_wait(&format!("/groups/{group}/move"), json!({}));
+                }
+            });
+        }
+    });
+    let memory_mb = anonymous_memory_mib(&lab) * MB_PER_MIB;
+    lab.shutdown();
+    Ok(memory_mb)
 }
 
 fn after_restart(measure: impl FnOnce(&Lab, Duration) -> f64) -> Measurement {

@@ -107,7 +107,8 @@ fn threads_scripts_and_daemons_are_fenced_and_not_blamed() {
     groups::set_properties(&role.lab, "/resources/Lying", json!({ "SeparateMonitor": 1 }));
     role.add_programs();
     role.bring_online();
-    let configuration = role.cli(&["resource", "properties", "Hung"]) + &role.cli(&["resource", "properties", "Slow"]);
+    let export_resources = || role.cli(&["registry", "export", "Resources"]);
+    let configuration = export_resources();
 
     let faults = [
         Fault::Unplugged,
@@ -117,10 +118,7 @@ fn threads_scripts_and_daemons_are_fenced_and_not_blamed() {
         Fault::Frozen,
     ];
     let owner = assert_fenced(&role, &faults);
-    assert_eq!(
-        role.cli(&["resource", "properties", "Hung"]) + &role.cli(&["resource", "properties", "Slow"]),
-        configuration
-    );
+    assert_eq!(export_resources(), configuration);
     let report = role.cli(&["events", "--why"]);
     assert!(report.contains("was stalled for"), "the hung service is named as the cause:\n{report}");
 

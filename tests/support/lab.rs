@@ -139,6 +139,22 @@ impl Lab {
         i32::try_from(self.child.id()).unwrap_or(0)
     }
 
+    /// A function that reads the lab's clock, which leaves out stalls of this computer. It advances in steps of about 25 ms.
+    ///
+    /// # Panics
+    /// If the lab has exited.
+    pub fn clock(&self) -> impl Fn() -> Duration + use<> {
+        let descriptors = std::fs::read_dir(format!("/proc/{}/fd", self.pid())).expect("the lab runs");
+        let is_clock = |path: &std::path::PathBuf| {
+            path.read_link().is_ok_and(|target| target.to_string_lossy().contains("wolfden-lab-clock"))
+        };
+        let path = descriptors.flatten().map(|entry| entry.path()).find(is_clock).expect("the lab has a clock");
+        move || {
+            let state = std::fs::read(&path).expect("the lab runs");
+            Duration::from_millis(u64::from_le_bytes(*state.first_chunk().expect("the time comes first")))
+        }
+    }
+
     /// The running processes of the lab, itself included.
     #[must_use]
     pub fn processes(&self) -> Vec<Process> {

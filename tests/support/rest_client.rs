@@ -188,15 +188,6 @@ impl RestClient {
         self.node_action(node, "start");
     }
 
-    /// Lets a node be silent for 3 s, so that a busy machine loses none by itself, and turns quarantine off.
-    ///
-    /// # Panics
-    /// If the cluster does not accept that within two minutes.
-    pub fn tolerate_stalls(&self) {
-        let body = json!({ "Properties": { "SameSubnetThreshold": 12, "QuarantineThreshold": 0 } });
-        crate::eventually(|| self.diagnostics(), || self.request("PATCH", "/cluster", body.clone()).is_accepted());
-    }
-
     /// Waits until the responding node reports quorum.
     pub fn wait_for_quorum(&self) {
         self.wait_until("/cluster", |cluster| cluster["Quorate"] == true && cluster["Stale"] == false);

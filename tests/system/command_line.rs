@@ -6,6 +6,7 @@ use cluster_api::codes::win32::ERROR_GROUP_NOT_FOUND;
 use serde_json::Value;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
+use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 
 /// Runs `cluster` commands with the test's state directory.
@@ -228,4 +229,40 @@ fn check_exit_codes(shell: &Shell) {
     let outcome = shell.run(&["group", "show", "nobody", "--json"]);
     let refusal: Value = serde_json::from_str(&outcome.stderr).expect("a refusal is JSON as well");
     assert_eq!(refusal["error"]["code"], ERROR_GROUP_NOT_FOUND, "{refusal}");
+}
+
+#[test]
+fn mistakes_in_a_lab_with_real_timing_are_explained() {
+    let shell = Shell { test_dir: TestDir::new() };
+    let mut up = shell.command(&["up", "--port", "0", "--nodes", "3", "--name", "DEN", "--timing", "real", "--dir"]);
+    up.arg(shell.test_dir.lab_dir());
+    let lab = Lab::start(&shell.test_dir, up);
+    let logs = lab.logs(&["n2", "n3"]);
+    assert!(!logs.contains("event 1177"), "a joining node does not use a lab's short lease:\n{logs}");
+    let run = |args: &[&str]| combined_output(&shell.command(args).output().expect("it starts"));
+
+    let refusal = run(&["lab", "add", "den"]);
+    assert!(refusal.contains("is the name of the cluster"), "{refusal}");
+    let set_delay = |value| run(&["registry", "set", "", "SameSubnetDelay", value, "--type", "REG_DWORD"]);
+    assert!(set_delay("0").contains("not valid for this property"));
+    assert!(!set_delay("1000").contains("warning"));
+    lab.shutdown();
+}
+
+#[test]
+fn output_file_does_not_overwrite_the_input() {
+    let shell = Shell { test_dir: TestDir::new() };
+    let input = shell.test_dir.path().join("s.scenario");
+    std::fs::write(&input, "nodes 3\n").expect("written");
+    for line in [
+        "sim study s.scenario --csv ./s.scenario",
+        "sim availability s.scenario --svg s.scenario",
+        "sim merge s.scenario --html s.scenario",
+        "scenario run s.scenario --junit s.scenario",
+    ] {
+        let mut command = shell.command(&line.split(' ').collect::<Vec<_>>());
+        let output = combined_output(&command.current_dir(shell.test_dir.path()).output().expect("it starts"));
+        assert!(output.contains("is an input of this command"), "{line}: {output}");
+        assert_eq!(std::fs::read_to_string(&input).expect("read"), "nodes 3\n", "{line}");
+    }
 }

@@ -26,7 +26,6 @@ fn wait_for_server(lab: &Lab, not: &str) -> (String, Value) {
 /// A demo in which only the test's own faults move the ledger.
 fn start_demo(test_dir: &TestDir) -> Lab {
     let lab = Lab::demo(test_dir);
-    lab.tolerate_stalls();
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
     lab
 }

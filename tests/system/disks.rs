@@ -25,7 +25,6 @@ impl Role {
     fn new() -> Role {
         let test_dir = TestDir::new();
         let lab = Lab::up(&test_dir, 3);
-        lab.tolerate_stalls();
         lab.wait_for_nodes(&NODES, "Up");
         groups::create(&lab, "G");
         groups::set_properties(&lab, "/groups/G", json!({ "FailoverThreshold": 100 }));

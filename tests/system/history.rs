@@ -21,7 +21,6 @@ const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 /// A lab of three nodes, with each role online on its node. The application of a role appends a line to a file at each start.
 fn start_lab(test_dir: &TestDir, roles: &[(&str, &str)]) -> Lab {
     let lab = Lab::up(test_dir, 3);
-    lab.tolerate_stalls();
     lab.wait_for_nodes(&ALL_NODES, "Up");
     // Whatever a busy machine did to the nodes before that is over, and no cause joins it.
     wait_for_history(&lab, is_well);

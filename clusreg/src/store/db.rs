@@ -25,6 +25,8 @@ const CHUNK_BYTES: usize = 3 << 10;
 
 /// How long closing a store waits for sled to let go of its file.
 const CLOSE_WAIT_MS: u64 = 2_000;
+/// Each round frees up to about 500 of sled's objects; the largest registry leaves fewer than half a million.
+const GARBAGE_COLLECTION_ROUNDS: usize = 1_000;
 
 /// The file of sled that holds the records.
 const SLED_FILE: &str = "db";
@@ -323,6 +325,10 @@ impl Drop for Inner {
                 break;
             }
             std::thread::sleep(Duration::from_millis(1));
+        }
+        // sled frees its pages and buffers only during later operations, and there may be none.
+        for _ in 0..GARBAGE_COLLECTION_ROUNDS {
+            crossbeam_epoch::pin().flush();
         }
     }
 }

@@ -63,6 +63,8 @@ pub(super) struct Monitors {
     services: ServiceMonitorSelector,
     /// Wine's own processes for this node.
     wine_session: Option<WineSession>,
+    /// The resources that may be running in that session. A Windows service outlives a monitor that crashes.
+    running_under_wine: BTreeMap<Guid, MonitorKey>,
     controls: BTreeMap<RequestId, PendingControl>,
     /// Every monitor knows all of these, so a fault outlives the monitor that it brings down.
     faults: Vec<InjectedFault>,
@@ -168,6 +170,7 @@ impl Monitors {
             wine,
             services,
             wine_session: None,
+            running_under_wine: BTreeMap::new(),
             controls: BTreeMap::new(),
             faults: Vec::new(),
             next_incarnation: 1,
@@ -245,7 +248,7 @@ impl Monitors {
             arguments,
         });
         if is_online {
-            self.start_watching(host);
+            self.start_watching(host, resource);
         }
         Ok(())
     }
@@ -614,6 +617,7 @@ impl Monitors {
             .and_then(|(lock, file)| WineSession::start(wine_config.clone(), lock, file, self.inbox.clone()));
         let session = started.map_err(MonitorStartError::WineSession)?;
         self.wine_session = Some(session.clone());
+        self.running_under_wine.clear();
         self.published_deadline = None;
         Ok((wine_config, session))
     }

@@ -9,7 +9,7 @@
 
 mod handle;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ use crate::lifecycle::process_files::{self, NodeProcess};
 pub const SUBCOMMAND: &str = "watchdog";
 
 /// The pause before processes are looked for again after a kill. They may have forked meanwhile.
-const KILL_INTERVAL: Duration = Duration::from_millis(5);
+const KILL_INTERVAL: Duration = Duration::from_millis(10);
 /// How often a watchdog whose service has exited checks whether anything is left.
 const ORPHAN_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest sleep while the service runs.
@@ -161,15 +161,18 @@ fn kill(run_dir: &Path, trees: &[&ProcessTree]) -> bool {
     let locks: Vec<PathBuf> = trees.iter().map(|tree| run_dir.join(&tree.lock_name)).collect();
     let mut processes = process_files::marked_processes(&locks);
     processes.extend(roots);
-    if processes.is_empty() {
-        // Searching all open files is slow, so it comes last.
-        processes = process_files::heirs_of_locks(&locks);
-    }
-    // All are stopped before any is killed, so that none reacts to the death of another.
+    stop_and_kill(&processes);
+    // Searching all open files is slow, so it comes last.
+    let heirs = process_files::heirs_of_locks(&locks);
+    stop_and_kill(&heirs);
+    !processes.is_empty() || !heirs.is_empty()
+}
+
+/// All are stopped before any is killed, so that none reacts to the death of another.
+fn stop_and_kill(processes: &BTreeSet<i32>) {
     for signal in [Signal::STOP, Signal::KILL] {
-        for pid in &processes {
+        for pid in processes {
             NodeProcess::Other(*pid).signal(signal);
         }
     }
-    !processes.is_empty()
 }

@@ -61,16 +61,16 @@ sabotage_tests! {
     detects_rolled_back_stores_trusted: engine_sabotage(|e| e.trust_rolled_back_stores = true), Backups 100,
         ["acknowledged_is_kept", "one_quorum", "same_state"];
     detects_ack_before_persist: engine_sabotage(|e| e.replica = replica::Sabotage { ack_before_persist: true, ..Default::default() }),
-        Crashes 271, ["acknowledged_is_kept", "same_state", "one_quorum"];
+        Crashes 599, ["acknowledged_is_kept", "same_state", "one_quorum"];
     detects_wrong_clock_trusted: engine_sabotage(|e| e.trust_every_clock = true), WrongClocks 3, ["heals"];
     detects_unstaggered_election_timeouts: engine_sabotage(|e| e.replica = replica::Sabotage { no_turns: true, ..Default::default() }),
         RollingCrashes 62, ["majority_keeps"];
-    detects_heartbeats_waiting_for_flushes: engine_sabotage(|e| e.replica.heartbeats_wait_for_log = true), SlowDisks 0, ["heals", "majority_keeps"];
-    detects_elections_timing_out_during_flushes: engine_sabotage(|e| e.replica.impatient_elections = true), SlowDisks 1, ["heals"];
+    detects_heartbeats_waiting_for_flushes: engine_sabotage(|e| e.replica.heartbeats_wait_for_log = true), SlowDisks 2, ["heals", "majority_keeps"];
+    detects_elections_timing_out_during_flushes: engine_sabotage(|e| e.replica.impatient_elections = true), SlowDisks 63, ["heals"];
     detects_share_ahead_of_durable_entries: engine_sabotage(|e| e.share_runs_ahead = true), Reconfiguring 1330, ["heals"];
     detects_g1_grace_without_a_majority: engine_sabotage(|e| e.grace_without_majority = true), SplitBrain 7, ["one_host", "fenced_has_stopped"];
     detects_g2_grants_of_the_witness_ignored: engine_sabotage(|e| e.ignore_device_grants = true), SplitBrain 3, ["one_host", "fenced_has_stopped"];
-    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain 56, ["one_host", "fenced_has_stopped"];
+    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain 68, ["one_host", "fenced_has_stopped"];
     detects_g2_old_reports_trusted: engine_sabotage(|e| e.trust_old_reports = true), SplitBrain 50, ["one_host", "fenced_has_stopped"];
     detects_g3_votes_run_ahead: engine_sabotage(|e| e.votes_run_ahead = true), SplitBrain 2, ["one_host", "fenced_has_stopped"];
     detects_g5_takeover_forgotten: engine_sabotage(|e| e.forget_takeover = true), SplitBrain 43, ["one_host", "fenced_has_stopped"];
@@ -85,7 +85,7 @@ sabotage_tests! {
     detects_entries_altered: world_sabotage(|w| w.entries_altered = true), NodeMajority 0, ["one_quorum"];
     detects_snapshot_altered: world_sabotage(|w| w.snapshot_altered = true), NodeMajority 0, ["same_state"];
     detects_terminate_ignored: world_sabotage(|w| w.terminate_ignored = true), Partitions 1, ["one_host", "fenced_has_stopped"];
-    detects_missing_watchdog: world_sabotage(|w| w.no_watchdog = true), Any 0, ["one_host", "fenced_has_stopped"];
+    detects_missing_watchdog: world_sabotage(|w| w.no_watchdog = true), Any 241, ["one_host", "fenced_has_stopped"];
     detects_terminate_report_lost: world_sabotage(|w| w.terminate_report_lost = true), ResourceFailures 2, ["pending_bounded"];
     detects_online_reported_too_soon: world_sabotage(|w| w.online_too_soon = true), ResourceFailures 0, ["dependency_order"];
     detects_calls_misrouted: world_sabotage(|w| w.calls_misrouted = true), NodeMajority 6, ["possible_owner"];

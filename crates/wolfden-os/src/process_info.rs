@@ -24,9 +24,13 @@ pub fn start_time(pid: i32) -> Option<String> {
 #[cfg(not(target_os = "linux"))]
 #[must_use]
 pub fn start_time(pid: i32) -> Option<String> {
-    let output = std::process::Command::new("ps").args(["-o", "lstart=", "-p", &pid.to_string()]).output().ok()?;
-    let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    (!text.is_empty()).then_some(text)
+    let output = std::process::Command::new("ps")
+        .args(["-o", "state=", "-o", "lstart=", "-p", &pid.to_string()])
+        .output()
+        .ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let (state, start_time) = text.trim().split_once(' ')?;
+    (!state.starts_with('Z')).then(|| start_time.trim().to_owned())
 }
 
 /// The live processes that were started with this environment variable and one of these values.

@@ -46,6 +46,8 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         let server_pid = web_poller::wait_for_response(address).pid;
         let process = i32::try_from(server_pid).ok().and_then(processes::Process::find).expect("the web server");
         let killed_at = Instant::now();
+        let lab_time = lab.clock();
+        let killed_at_lab_time = lab_time();
         // Both at one moment: between two kills, dynamic quorum may leave the survivor with the only vote.
         lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         while process.is_alive() {
@@ -55,7 +57,7 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
             );
             std::thread::sleep(Duration::from_millis(1));
         }
-        let elapsed = killed_at.elapsed();
+        let elapsed = lab_time() - killed_at_lab_time;
         let probes = poller.stop();
         let last_response =
             probes.last().map(|sample| sample.received_at.saturating_duration_since(killed_at)).unwrap_or_default();

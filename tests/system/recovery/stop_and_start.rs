@@ -91,7 +91,6 @@ fn group_placement(lab: &Lab) -> BTreeMap<String, (String, String)> {
 fn cluster_restart_preserves_group_placement() {
     let test_dir = TestDir::new();
     let lab = Lab::up(&test_dir, 3);
-    lab.tolerate_stalls();
     lab.wait_for_nodes(&ALL_NODES, "Up");
     let path = write_slow_script(&test_dir.shared_dir());
     let mut names = Vec::new();

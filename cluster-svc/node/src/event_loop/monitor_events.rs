@@ -58,6 +58,9 @@ impl Node {
             }
             FromMonitor::Status { resource, status, .. } => {
                 self.on_arbitration_status(resource, &status);
+                if matches!(status, Status::Offline | Status::Failed(_) | Status::Terminated) {
+                    self.parts.monitors.on_stopped(resource);
+                }
                 match &status {
                     Status::Closed => {
                         if !self.parts.monitors.on_closed(resource, monitor) {

@@ -49,8 +49,10 @@ impl Node {
             Phase::Running => None,
             Phase::Stopping => Some(STOP_TIMEOUT),
             Phase::MonitorsEnding => {
-                // The lease is no longer renewed. If nothing runs, Close and Wine's shutdown need not be cut short.
-                if self.parts.engine.activities().next().is_none() {
+                // The lease is no longer renewed. If all resources have stopped before its end, Close and Wine's
+                // shutdown need not be cut short.
+                let engine = &self.parts.engine;
+                if engine.is_quorate(self.parts.clock.now()) && engine.activities().next().is_none() {
                     // Without a watchdog there is nothing to call off.
                     let _ = self.parts.monitors.watchdog.set_deadlines(BTreeMap::new());
                 }

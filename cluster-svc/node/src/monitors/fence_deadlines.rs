@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use cluster_api::call::MonitorKey;
-use cluster_api::{Millis, Time};
+use cluster_api::{Guid, Millis, Time};
 use cluster_engine::Engine;
 
 use super::Monitors;
@@ -48,7 +48,7 @@ impl Monitors {
             } else if latest > node_deadline {
                 // Windows services belong to the session, not to a monitor. So the session survives for an isolated group
                 // only if the other resources under Wine have stopped.
-                self.earliest_wine_deadline(engine).unwrap_or(latest)
+                self.running_under_wine.values().map(|key| engine.fence_deadline(*key)).min().unwrap_or(latest)
             } else {
                 node_deadline
             };
@@ -67,16 +67,20 @@ impl Monitors {
         self.watchdog.set_deadlines(deadlines)
     }
 
-    /// The earliest deadline of the resources that may be running under Wine.
-    fn earliest_wine_deadline(&self, engine: &Engine) -> Option<Time> {
-        let hosts = engine.activities().filter_map(|(resource, _)| self.index.get(&resource));
-        hosts.filter(|host| host.kind == MonitorKind::Wine).map(|host| engine.fence_deadline(host.key)).min()
+    /// Puts a monitor under the watchdog, because it is about to run this resource.
+    pub(super) fn start_watching(&mut self, host: MonitorHost, resource: Guid) {
+        if let Some(monitor) = self.running.get_mut(&host) {
+            monitor.has_run_resources = true;
+        }
+        if host.kind == MonitorKind::Wine {
+            self.running_under_wine.insert(resource, host.key);
+        }
+        self.published_deadline = None;
     }
 
-    /// Puts a monitor under the watchdog, because it is about to run a resource.
-    pub(super) fn start_watching(&mut self, host: MonitorHost) {
-        if let Some(monitor) = self.running.get_mut(&host).filter(|monitor| !monitor.has_run_resources) {
-            monitor.has_run_resources = true;
+    /// Records a monitor's report that it has stopped a resource.
+    pub(crate) fn on_stopped(&mut self, resource: Guid) {
+        if self.running_under_wine.remove(&resource).is_some() {
             self.published_deadline = None;
         }
     }

@@ -14,8 +14,8 @@ use resmon::protocol::{TraceKind, TraceOutcome, TraceRecord};
 /// The most records of one resource.
 pub const MAX_RESOURCE_RECORDS: usize = 2_048;
 
-/// The most records of all resources together.
-const MAX_NODE_RECORDS: usize = 100_000;
+/// The most records of all resources together. They take about 10 MB.
+const MAX_NODE_RECORDS: usize = 32_000;
 
 /// How many successful calls of each of the [`RECURRING_CALLS`] are kept.
 const MAX_RECURRING_CALLS: usize = 32;

@@ -32,6 +32,8 @@ const POSITION_KEY: &[u8] = b"position";
 /// How long to wait for a newer snapshot before exporting. Snapshots come in quick succession while a cluster starts,
 /// when the machine is busy anyway.
 const DEBOUNCE: Duration = Duration::from_secs(2);
+/// The wait is also at least this many times as long as the last export took.
+const PAUSE_FACTOR: u32 = 20;
 /// How long the end of a service waits for the last copy. A clean stop promises one, so only a disk that hangs may take longer.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -145,14 +147,16 @@ impl RegistryExporter {
         let pending = Arc::clone(&latest);
         std::thread::Builder::new().name("readable copy".into()).spawn(move || {
             let _exit_guard = exit_guard;
-            let mut files = ExportFiles { folder, hive: None };
+            let mut pause = DEBOUNCE;
             while wakeups.recv().is_ok() {
                 let clock = Clock::start();
-                while wakeups.recv_timeout(DEBOUNCE.saturating_sub(clock.elapsed())).is_ok() {}
+                while wakeups.recv_timeout(pause.saturating_sub(clock.elapsed())).is_ok() {}
                 let source = pending.lock().unwrap_or_else(PoisonError::into_inner).take();
-                if let Some(Err(error)) = source.map(|source| files.write(source)) {
+                let started = Clock::start();
+                if let Some(Err(error)) = source.map(|source| write_copy(&folder, source)) {
                     log.warning("DM", format!("the readable copy of the cluster registry was not written: {error}"));
                 }
+                pause = DEBOUNCE.max(started.elapsed() * PAUSE_FACTOR);
             }
         })?;
         Ok(RegistryExporter { latest, wake, exited })
@@ -181,37 +185,25 @@ enum ExportError {
     Store(#[from] StoreError),
 }
 
-struct ExportFiles {
-    folder: PathBuf,
-    hive: Option<HiveStore>,
+/// Updates the copy in the store folder `folder`. sled is closed again, because it takes more memory than the rest of a node.
+fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
+    let state = match source {
+        ExportSource::Snapshot(snapshot) => Arc::new(ClusterState::from_bytes(&snapshot.data)?),
+        ExportSource::State(state) => state,
+    };
+    let position = postcard::to_stdvec(&(state.applied, state.at))?;
+    let mut copy = open_copy(&folder.join(SLED_DIR))?;
+    Ok(copy.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?)
 }
 
-impl ExportFiles {
-    fn write(&mut self, source: ExportSource) -> Result<(), ExportError> {
-        let state = match source {
-            ExportSource::Snapshot(snapshot) => Arc::new(ClusterState::from_bytes(&snapshot.data)?),
-            ExportSource::State(state) => state,
-        };
-        let position = postcard::to_stdvec(&(state.applied, state.at))?;
-        let mut hive = match self.hive.take() {
-            Some(hive) => hive,
-            None => self.open()?,
-        };
-        hive.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?;
-        self.hive = Some(hive);
-        Ok(())
-    }
-
-    /// Opens the copy in sled. A damaged one is made anew: it holds nothing that is not in the journal.
-    fn open(&self) -> Result<HiveStore, StoreError> {
-        let folder = self.folder.join(SLED_DIR);
-        let open = || Db::open(&folder).and_then(HiveStore::open).map(|(hive, _)| hive);
-        open().or_else(|_| {
-            // If removal fails, the second attempt reports the error.
-            let _ = fs::remove_dir_all(&folder);
-            open()
-        })
-    }
+/// Opens the copy in sled. A damaged one is made anew: it holds nothing that is not in the journal.
+fn open_copy(folder: &Path) -> Result<HiveStore, StoreError> {
+    let open = || Db::open(folder).and_then(HiveStore::open).map(|(hive, _)| hive);
+    open().or_else(|_| {
+        // If removal fails, the second attempt reports the error.
+        let _ = fs::remove_dir_all(folder);
+        open()
+    })
 }
 
 #[cfg(test)]

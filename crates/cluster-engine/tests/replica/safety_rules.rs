@@ -315,13 +315,13 @@ fn rule_5_reads_cost_no_writes_and_stay_ordered() {
     for id in [A, B, C] {
         assert_eq!(net.replica(id).unpersisted(), 0, "{id} wrote something for a read");
     }
-    // With one write pending everywhere, responses wait for it and no further write is added.
+    // With one write pending everywhere, reads are still confirmed, by heartbeats, and no further write is added.
     net.propose(A).expect("A leads");
     for _ in 0..10 {
         net.read(A);
         net.run(1);
     }
-    assert_eq!(net.hosts[&A].completed_reads.len(), 200, "the followers' responses wait for their write");
+    assert_eq!(net.hosts[&A].completed_reads.len(), 210, "heartbeat responses do not wait for the log");
     for id in [A, B, C] {
         assert!(net.replica(id).unpersisted() <= 2, "{id}: {}", net.replica(id).unpersisted());
         net.hosts.get_mut(&id).unwrap().disk_stuck = false;

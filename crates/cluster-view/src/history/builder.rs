@@ -9,7 +9,8 @@ use super::fold::HistoryState;
 use super::output::{History, ResourceLane};
 use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Version};
 
-/// How many records are kept. Beyond that the oldest are folded for good, and a record that is older still counts as of then.
+/// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded for good, and a record that
+/// is older still counts as of then.
 const MAX_RECORDS: usize = 30_000;
 /// A record that is at most this much older than the newest one costs little: only the records since then are folded again.
 const USUAL_DELAY_MS: u64 = 3_000;
@@ -27,6 +28,8 @@ type Position = (u64, u64);
 #[derive(Clone, Debug, Default)]
 pub struct HistoryBuilder {
     records: BTreeMap<Position, Record>,
+    /// The total weight of `records`.
+    weight: usize,
     arrivals: u64,
     /// Has the records that are no longer kept.
     base: Progress,
@@ -81,7 +84,7 @@ impl HistoryBuilder {
         }
         let position = self.insert(record);
         self.versions.extend(key.map(|key| (key, position)));
-        if self.records.len() > MAX_RECORDS {
+        if self.weight > MAX_RECORDS {
             self.drop_oldest();
         }
     }
@@ -175,13 +178,15 @@ impl HistoryBuilder {
     fn insert(&mut self, record: Record) -> Position {
         self.arrivals += 1;
         let position = (record.at.max(self.base.last.0), self.arrivals);
+        self.weight += record.weight();
         self.records.insert(position, record);
         self.invalidate(position);
         position
     }
 
     fn remove(&mut self, position: Position) {
-        if self.records.remove(&position).is_some() {
+        if let Some(record) = self.records.remove(&position) {
+            self.weight -= record.weight();
             self.invalidate(position);
         }
     }
@@ -193,9 +198,10 @@ impl HistoryBuilder {
     }
 
     fn drop_oldest(&mut self) {
-        while self.records.len() > MAX_RECORDS * 3 / 4
+        while self.weight > MAX_RECORDS * 3 / 4
             && let Some((position, record)) = self.records.pop_first()
         {
+            self.weight -= record.weight();
             self.base.fold.apply(&record);
             self.base.last = position;
         }

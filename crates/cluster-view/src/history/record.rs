@@ -19,6 +19,17 @@ pub struct Record {
     pub fact: Fact,
 }
 
+impl Record {
+    /// Its size in memory, in units of a plain record. The record of a role lists all of the role's resources.
+    pub(super) fn weight(&self) -> usize {
+        const RESOURCES_PER_UNIT: usize = 4;
+        match &self.fact {
+            Fact::Replicated { object: Replicated::Role(role), .. } => 1 + role.resources.len() / RESOURCES_PER_UNIT,
+            _plain => 1,
+        }
+    }
+}
+
 /// What a node, or whoever injects faults, knows. Nodes are given by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all_fields = "PascalCase")]

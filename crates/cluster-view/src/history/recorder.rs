@@ -8,7 +8,7 @@ use cluster_engine::{Activity, Effect, Engine};
 use super::observer::{NodeObserver, StateObserver};
 use super::record::{Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version};
 
-/// How many records a node keeps. Of older ones it keeps the latest of each object.
+/// How many records a node keeps, by [`Record::weight`]. Of older ones it keeps the latest of each object.
 const MAX_RECORDS: usize = 10_000;
 
 /// The records of one incarnation of a node's service.
@@ -20,6 +20,8 @@ pub struct Recorder {
     replicated: StateObserver,
     dropped: CompactedState,
     records: VecDeque<Record>,
+    /// The total weight of `records`.
+    weight: usize,
 }
 
 /// The state that the dropped records lead to.
@@ -45,6 +47,7 @@ impl Recorder {
             replicated: StateObserver::default(),
             dropped: CompactedState::default(),
             records: VecDeque::new(),
+            weight: 0,
         }
     }
 
@@ -64,12 +67,14 @@ impl Recorder {
     }
 
     pub(super) fn append(&mut self, records: Vec<Record>) {
+        self.weight += records.iter().map(Record::weight).sum::<usize>();
         self.records.extend(records);
         // The records of one step go together: a part of them is no state that the cluster ever had.
         while let Some(first) = self.records.front()
-            && (self.records.len() > MAX_RECORDS || self.dropped.count > 0 && first.at <= self.dropped.at)
+            && (self.weight > MAX_RECORDS || self.dropped.count > 0 && first.at <= self.dropped.at)
             && let Some(record) = self.records.pop_front()
         {
+            self.weight -= record.weight();
             self.dropped.add(record);
         }
     }

@@ -1,7 +1,7 @@
 //! The node's monotonic clock, and waits that end when the code that waits is told to stop.
 
 use std::cell::RefCell;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::progress::Worker;
@@ -32,9 +32,10 @@ impl Clock {
     /// The time since an arbitrary origin. In the simulator it advances in milliseconds, and in a lab in steps of
     /// about 25 ms.
     pub fn now(&self) -> Duration {
+        static ORIGIN: OnceLock<Instant> = OnceLock::new();
         match &self.context.arbitration().scheduler {
             Some(scheduler) => scheduler.now(),
-            None => real_now(),
+            None => lab_time().unwrap_or_else(|| ORIGIN.get_or_init(Instant::now).elapsed()),
         }
     }
 
@@ -59,21 +60,24 @@ impl Clock {
     }
 }
 
-/// The lab's time if it can be read, and otherwise the last reading plus the time since then.
-fn real_now() -> Duration {
+/// The time on the clock that the processes of a lab share, which starts at the wall-clock time; `None` outside a lab.
+pub(super) fn lab_time() -> Option<Duration> {
     static LAST_READING: Mutex<Option<(Instant, Duration)>> = Mutex::new(None);
     let mut last = LAST_READING.lock().unwrap_or_else(PoisonError::into_inner);
     let now = Instant::now();
-    let (read_at, previous) = last.unwrap_or((now, Duration::ZERO));
-    let reading = lab_time().unwrap_or(previous + (now - read_at)).max(previous);
+    let reading = match (read_lab_clock(), *last) {
+        (Some(reading), Some((_, previous))) => reading.max(previous),
+        (Some(reading), None) => reading,
+        // The file is gone once the Cluster service has exited.
+        (None, Some((read_at, previous))) => previous + (now - read_at),
+        (None, None) => return None,
+    };
     *last = Some((now, reading));
-    reading
+    Some(reading)
 }
 
-/// The time on the clock that the processes of a lab share, which starts at the wall-clock time; `None` outside a lab.
-///
 /// `wolfden_os::lab_clock` defines the file. It is read here so that resource libraries do not depend on that crate.
-pub(super) fn lab_time() -> Option<Duration> {
+fn read_lab_clock() -> Option<Duration> {
     const READ_ATTEMPTS: usize = 100;
     let path = std::env::var("WOLFDEN_LAB_CLOCK").ok()?;
     // Under Wine, drive Z: is the file system of the host.

@@ -100,18 +100,21 @@ impl ClockKeeper {
 /// Returns only when the clock's file cannot be opened.
 pub fn run_standby_keeper(clock: &LabClock) -> io::Result<std::convert::Infallible> {
     let file = File::options().read(true).write(true).open(clock.path())?;
-    let mut last_seen = None;
+    let mut last_seen = ClockState::default();
     let mut missed_checks = 0;
     loop {
         thread::sleep(if missed_checks < STANDBY_CHECKS { STANDBY_INTERVAL } else { TICK });
-        let state = ClockState::read(&file).ok();
-        if state != last_seen {
+        let state = ClockState::read(&file).unwrap_or(last_seen);
+        if state.lab_ms < last_seen.lab_ms {
+            // A keeper that was suspended in the middle of a tick has written an old state. If this fails, it is retried.
+            let _ = last_seen.tick(system_ms(), u64::MAX).write(&file);
+        } else if state != last_seen {
             last_seen = state;
             missed_checks = 0;
         } else if missed_checks < STANDBY_CHECKS {
             missed_checks += 1;
         } else {
-            last_seen = publish_tick(&file, u64::MAX).ok();
+            last_seen = publish_tick(&file, u64::MAX).unwrap_or(last_seen);
         }
     }
 }

@@ -8,10 +8,10 @@ use std::path::Path;
 
 use anyhow::Result;
 use clusreg::reg_text;
-use cluster_api::rpc::Kind;
 use cluster_api::Refusal;
 use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
 use cluster_api::registry::Value;
+use cluster_api::rpc::Kind;
 use cluster_client::rest::ImportOptions;
 use cluster_engine::state::properties;
 use cluster_node::store::registry_export::RegistryCopy;
