@@ -131,7 +131,11 @@ fn restart_after_kill_ends_all_processes_of_the_previous_incarnation() {
     let second = Service::start(dir, "n1", RESUME_ARGS);
     assert_eq!((&second.ready.peer, &second.ready.api), (&old_ready.peer, &old_ready.api), "the ports are kept");
     let living = process_files::live_processes(&run);
-    assert!(before.iter().all(|old| !living.contains(old)), "{before:?}, now {living:?}");
+    // The old watchdog runs no resource, and exits by itself once it notices that the others have ended.
+    let mut survivors = before.iter().filter(|old| living.contains(old));
+    assert!(survivors.all(|old| matches!(old, NodeProcess::Watchdog(_))), "{before:?}, now {living:?}");
+    let are_all_gone = || process_files::live_processes(&run).iter().all(|process| !before.contains(process));
+    runtime().block_on(second.wait_until("/cluster", |_| are_all_gone()));
     // The group is shown as it was until the node is a member again, and then it is started.
     let applications = || {
         let living = process_files::live_processes(&run).into_iter();

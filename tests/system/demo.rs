@@ -45,8 +45,8 @@ fn ledger_keeps_each_entry_once_through_failovers() {
     let (second, after) = wait_for_server(&lab, &first);
     assert!(after["Failed"].as_u64() > before["Failed"].as_u64(), "{after}");
     let outages = after["Outages"].as_array().unwrap();
-    // The others miss the node 3 s after its last heartbeat, which a busy machine may have sent a while before the kill.
-    assert!(outages.iter().any(|outage| outage["DurationMs"].as_u64() > Some(2_000)), "{outages:?}");
+    // The others miss the node 1 s after its last heartbeat, which it may have sent 250 ms before the kill.
+    assert!(outages.iter().any(|outage| outage["DurationMs"].as_u64() > Some(750)), "{outages:?}");
 
     lab.restart_node(&first);
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");

@@ -290,7 +290,6 @@ impl Node {
         let mut cpu_timer = self.parts.clock.cpu_timer();
         loop {
             self.parts.load_stats.record_busy(cpu_timer.lap());
-            self.check_clock_jump();
             // After the process was suspended, tick first: an expired lease must be noticed before old messages are
             // read.
             let is_due = self.next_deadline().is_some_and(|at| at <= self.parts.clock.now());
@@ -464,12 +463,15 @@ impl Node {
             Phase::Running | Phase::Stopping => self.follow_ups.push_back(event),
             Phase::MonitorsEnding | Phase::MonitorsKilled => return,
         }
-        while let Some(event) = self.follow_ups.pop_front() {
+        while let Some(mut event) = self.follow_ups.pop_front() {
             if self.fatal_error.is_some() {
                 return;
             }
             let now = self.parts.clock.now();
             self.check_late_step(now);
+            if let Some(jump) = self.check_clock_jump(now) {
+                event = Event::Batch(vec![jump, event]);
+            }
             let recorded = self.parts.recorder.is_some().then(|| event.clone());
             let engine = &mut self.parts.engine;
             let result = catch_unwind(AssertUnwindSafe(|| engine.step(now, event)));

@@ -177,7 +177,7 @@ fn failed_handshake_prints_the_reason() {
     let address = listener.local_addr().expect("it is bound").to_string();
     let (sender, hello_rx) = channel();
     // The first connection is closed without a response; the second gets a message other than Welcome.
-    std::thread::spawn(move || {
+    let service = std::thread::spawn(move || {
         for response in [None, Some(ToMonitor::Shutdown { grace_ms: 0 })] {
             let Ok((socket, _)) = listener.accept() else { return };
             let hello = FRAMES.read::<FromMonitor>(&socket);
@@ -192,6 +192,6 @@ fn failed_handshake_prints_the_reason() {
     for _ in 0..2 {
         assert_eq!(hello_rx.recv_timeout(TIMEOUT), Ok(true));
     }
-    // The listener has closed with its thread.
+    service.join().expect("the listener closes with its thread");
     check_command(&["--connect", &address], Some("t"), EXIT_REFUSED, "cannot connect");
 }

@@ -5,9 +5,10 @@ use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
 use cluster_api::codes::win32::{ERROR_CLUSTER_NO_QUORUM, ERROR_GROUP_NOT_FOUND};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use wolfden_tests::groups;
-use wolfden_tests::lab::Lab;
+use wolfden_tests::lab::{Lab, signal};
 use wolfden_tests::processes;
 use wolfden_tests::report_metric;
 use wolfden_tests::test_dir::TestDir;
@@ -45,11 +46,12 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         let poller = WebPoller::start(address);
         let server_pid = web_poller::wait_for_response(address).pid;
         let process = i32::try_from(server_pid).ok().and_then(processes::Process::find).expect("the web server");
-        let killed_at = Instant::now();
         let lab_time = lab.clock();
+        // Signals silence both nodes at a known moment. A request to the lab takes an unknown time before it does.
+        let services: Vec<i32> = others.iter().map(|name| lab.service_pid(name)).collect();
+        services.iter().for_each(|pid| signal(*pid, Signal::STOP));
+        let killed_at = Instant::now();
         let killed_at_lab_time = lab_time();
-        // Both at one moment: between two kills, dynamic quorum may leave the survivor with the only vote.
-        lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         while process.is_alive() {
             assert!(
                 killed_at.elapsed() < Duration::from_secs(20),
@@ -58,6 +60,7 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
             std::thread::sleep(Duration::from_millis(1));
         }
         let elapsed = lab_time() - killed_at_lab_time;
+        lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         let probes = poller.stop();
         let last_response =
             probes.last().map(|sample| sample.received_at.saturating_duration_since(killed_at)).unwrap_or_default();

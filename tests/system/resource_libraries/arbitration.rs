@@ -85,7 +85,8 @@ fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies
     survivor.wait_until("/groups/Witness", |group| group["State"] == "Online" && group["OwnerNode"] == "n2");
     let trace = processes::combined_output(&lab::run_cli(&test_dir, &["resource", "trace", "Q"]));
     let (_, since_win) = trace.split_at(trace.rfind("Arbitrate -> success").expect("n2 has won"));
-    assert!(!since_win.contains("Release") && !since_win.contains("Close"), "the winner keeps the device:\n{trace}");
+    let gives_up = |word: &str| word == "Release" || word == "Close";
+    assert!(!since_win.split_whitespace().any(gives_up), "the winner keeps the device:\n{trace}");
     assert_eq!(broken_invariants(&lab.wait_until(EVENTS, Value::is_array)), [""; 0]);
     lab.shutdown();
 }

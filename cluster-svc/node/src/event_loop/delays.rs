@@ -8,8 +8,8 @@ use super::Node;
 
 /// Shorter delays are not reported. This is the election timeout of a lab.
 const MIN_REPORTED_DELAY: Millis = Millis(250);
-/// The engine is notified when the wall clock has moved against engine time by at least this much.
-const CLOCK_JUMP_THRESHOLD: Millis = Millis(100);
+/// The engine is notified when the wall clock has moved against engine time by at least this much. Less is rounding.
+const CLOCK_JUMP_THRESHOLD: Millis = Millis(2);
 
 /// One moment on both clocks.
 #[derive(Clone, Copy, Debug)]
@@ -19,12 +19,12 @@ pub(super) struct ClockReadings {
 }
 
 impl Node {
-    /// Notifies the engine when the wall clock was set, or has advanced during a sleep or a stall of the computer.
-    pub(super) fn check_clock_jump(&mut self) {
-        let now = ClockReadings { engine: self.parts.clock.now(), wall: self.parts.clock.wall_time() };
+    /// Returns an event for the engine if the wall clock was set, or has advanced during a sleep or a stall of the computer.
+    pub(super) fn check_clock_jump(&mut self, now: Time) -> Option<Event> {
+        let now = ClockReadings { engine: now, wall: self.parts.clock.wall_time() };
         let expected = self.clock_readings.wall + now.engine.since(self.clock_readings.engine);
         if now.wall.abs_diff(expected) < CLOCK_JUMP_THRESHOLD {
-            return;
+            return None;
         }
         let skipped = now.wall.since(expected);
         if skipped >= MIN_REPORTED_DELAY && self.parts.metadata.lab {
@@ -32,7 +32,7 @@ impl Node {
             self.parts.log.warning("CS", text);
         }
         self.clock_readings = now;
-        self.step(Event::Clock { wall_time: now.wall });
+        Some(Event::Clock { wall_time: now.wall })
     }
 
     /// Called before a step at `now`. Reports it if the engine's timer was due long before.
