@@ -291,10 +291,12 @@ fn build_without_windows_parts_or_dashboard_is_not_packaged() {
 /// Compiling the simulator from its packages as well takes minutes; `cargo xtask ci publish` does that.
 #[test]
 fn author_crates_can_be_published() {
+    // Cargo caches unpacked packages by target directory and version, so reusing the directory would test old sources.
+    let target_dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a temporary folder can be created");
     let dry_run = |arguments: &[&str]| {
         let mut command = artifacts::cargo();
         command.current_dir(artifacts::root()).args(["publish", "--dry-run", "--locked", "--allow-dirty"]);
-        command.arg("--target-dir").arg(Path::new(env!("CARGO_TARGET_TMPDIR")).join("packages"));
+        command.arg("--target-dir").arg(target_dir.path());
         let output = command.args(arguments).output().expect("cargo can be started");
         assert!(output.status.success(), "{}", combined_output(&output));
         combined_output(&output)
