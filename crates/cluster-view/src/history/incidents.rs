@@ -274,6 +274,11 @@ impl Incidents {
         last.is_some_and(|step| step.kind == StepKind::Thawed)
     }
 
+    /// Whether the last step of an incident is a kill, from which nothing has followed yet.
+    pub(super) fn ends_with_kill(&self, number: u64) -> bool {
+        self.get(number).and_then(|draft| draft.steps.last()).is_some_and(|step| step.kind == StepKind::Killed)
+    }
+
     fn is_open(&self, draft: &Draft) -> bool {
         !draft.away.is_empty() || self.of_quorum == Some(draft.number)
     }

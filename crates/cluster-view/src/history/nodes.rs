@@ -357,7 +357,10 @@ impl HistoryState {
             let lacks_quorum = self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
             // To force quorum, a node is ended and started again.
             let of_end = incident.filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
-            let number = of_end.unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
+            // A new service ends the roles that the killed one has left running. The kill is the cause of that outage.
+            let ends_roles = kind == StepKind::Started && !self.roles_serving_on(name).is_empty();
+            let of_kill = incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
+            let number = of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
