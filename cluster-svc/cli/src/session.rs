@@ -5,7 +5,9 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
+use cluster_api::codes::win32::{
+    ERROR_CLUSTER_GROUP_MOVING, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED,
+};
 use cluster_api::rpc::Kind;
 use cluster_client::discovery::{NO_CLUSTER, local_endpoint};
 use cluster_client::rest::{self, Call, Client};
@@ -212,8 +214,14 @@ impl Session {
     /// requests, so if the responding node goes away they can be retried, and the change is still known to have been
     /// made.
     pub(super) async fn send_and_wait(&self, call: Call<Accepted>, wait: Option<u32>) -> Result<Accepted> {
-        let mut accepted = call.await?;
         let deadline = Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
+        // A failing resource restarts and fails over by itself, so the caller cannot know when it will accept a change.
+        let mut accepted = loop {
+            match call.clone().await {
+                Err(error) if is_busy(&error) && Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
+                result => break result?,
+            }
+        };
         let mut outage = Outage::default();
         while let Some(poll) = self.client.settled(&accepted).filter(|_| accepted.pending && wait.is_some()) {
             let remaining = deadline.saturating_duration_since(Instant::now());
@@ -235,6 +243,14 @@ impl Session {
         }
         Ok(accepted)
     }
+}
+
+/// Whether a change was refused only because its group is moving or its resource is pending.
+fn is_busy(error: &rest::Error) -> bool {
+    let rest::Error::Refused(refusal) = error else { return false };
+    let state = refusal.facts.get("State").map(String::as_str);
+    refusal.code == ERROR_CLUSTER_GROUP_MOVING
+        || (refusal.code == ERROR_INVALID_STATE && matches!(state, Some("OnlinePending" | "OfflinePending")))
 }
 
 /// The result of a poll, with what only the response to the change had. An object that has settled without a state is deleted.

@@ -629,6 +629,26 @@ fn wait_fails_if_the_group_does_not_come_online() {
 }
 
 #[test]
+fn wait_also_waits_until_a_pending_resource_accepts_the_change() {
+    let fake = FakeBackend::new();
+    fake.set_completes_calls(false);
+    let refused = run_lines(&fake, &[&["group", "online", "Web"], &["resource", "offline", "Web IP"]]);
+    assert!(refused.contains("ERROR_INVALID_STATE"), "{refused}");
+
+    let submitted_before = fake.submitted().len();
+    let transcript = std::thread::scope(|scope| {
+        let command = scope.spawn(|| run_lines(&fake, &[&["resource", "offline", "Web IP", "--wait"]]));
+        // A second attempt shows that the first one was refused.
+        while fake.submitted().len() < submitted_before + 2 && !command.is_finished() {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+        }
+        fake.set_completes_calls(true);
+        command.join().expect("the command does not panic")
+    });
+    assert!(transcript.contains("Web IP Offline"), "{transcript}");
+}
+
+#[test]
 fn unreachable_cluster_is_reported_with_a_hint() {
     run_async(async {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");

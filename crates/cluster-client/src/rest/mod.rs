@@ -175,6 +175,7 @@ fn parse_address(address: &str) -> Result<Url, Error> {
 }
 
 /// A request whose response is a `T`. Awaiting it sends it.
+#[derive(Clone)]
 #[must_use = "a call is sent only when it is awaited"]
 pub struct Call<T> {
     client: Client,
