@@ -317,6 +317,12 @@ impl RunningLab {
         self.authenticator.create_link(&self.url)
     }
 
+    /// The file of the lab's clock, for [`wolfden_os::lab_clock::LabClock::open`].
+    #[must_use]
+    pub fn clock_path(&self) -> &std::path::Path {
+        self.state.clock_keeper.path()
+    }
+
     /// The token for the lab's server and the nodes.
     #[must_use]
     pub fn token(&self) -> &Token {

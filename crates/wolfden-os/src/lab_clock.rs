@@ -140,7 +140,11 @@ struct Cache {
 }
 
 impl LabClock {
-    fn open(path: &Path) -> io::Result<LabClock> {
+    /// Opens the clock whose state is in this file.
+    ///
+    /// # Errors
+    /// When the file cannot be read, or does not hold a clock.
+    pub fn open(path: &Path) -> io::Result<LabClock> {
         // Under Wine, drive Z: is the file system of the host.
         #[cfg(windows)]
         let path = &Path::new("Z:").join(path);
@@ -161,7 +165,8 @@ impl LabClock {
         &self.path
     }
 
-    fn now_ms(&self) -> u64 {
+    /// The lab time in milliseconds. Never decreases.
+    pub fn now_ms(&self) -> u64 {
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
         let mut now_ms = cache.state.time_at(system_ms());
         // A state stays valid until its horizon, so most calls read no file.

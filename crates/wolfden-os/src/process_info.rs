@@ -84,6 +84,13 @@ pub fn is_frozen(pid: i32) -> bool {
     ProcStat::read(pid).is_some_and(|stat| stat.is_frozen)
 }
 
+/// Whether the calling thread is known to be the only one on this computer that is running or waiting for a CPU.
+#[must_use]
+pub fn is_only_runnable_thread() -> bool {
+    // The fourth field is RUNNABLE/TOTAL; see proc_loadavg(5).
+    fs::read_to_string("/proc/loadavg").is_ok_and(|text| text.contains(" 1/"))
+}
+
 /// The CPU time of a process's main thread in milliseconds, if that thread is running or waiting for a CPU.
 #[must_use]
 pub fn cpu_ms_if_runnable(pid: i32) -> Option<u64> {

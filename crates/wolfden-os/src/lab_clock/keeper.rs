@@ -77,9 +77,12 @@ impl ClockKeeper {
                     processes = listed.map(|pid| (pid, processes.remove(&pid).unwrap_or_default())).collect();
                 }
                 ticks += 1;
-                let limits = processes
-                    .iter_mut()
-                    .filter_map(|(pid, demand)| demand.sample(system_ms(), process_info::cpu_ms_if_runnable(*pid)));
+                // On an idle computer, this one read replaces a read for each process.
+                let is_idle = process_info::is_only_runnable_thread();
+                let limits = processes.iter_mut().filter_map(|(pid, demand)| {
+                    let cpu_ms = if is_idle { None } else { process_info::cpu_ms_if_runnable(*pid) };
+                    demand.sample(system_ms(), cpu_ms)
+                });
                 // If the file cannot be written, the clock stands still until it can.
                 let _ = publish_tick(&file, limits.min().unwrap_or(u64::MAX));
             }

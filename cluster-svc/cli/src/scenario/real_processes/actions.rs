@@ -1,7 +1,7 @@
 //! Translates a script's commands and faults into API and lab requests.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use cluster_api::RequestError;
@@ -263,9 +263,9 @@ impl ScenarioCluster {
     /// Sends SIGKILL to the monitor that hosts a resource on its owner. The process id of a monitor that has just been
     /// started takes a moment to be reported.
     async fn kill_monitor_of(&self, resource: &str) -> Result<()> {
-        let started = Instant::now();
+        let started = self.lab_time();
         while self.monitor_of(resource).await?.is_none_or(|pid| kill_process(pid, Signal::KILL).is_err()) {
-            if started.elapsed() >= TOLERANCE {
+            if self.lab_time() - started >= TOLERANCE {
                 bail!(SimError::NoMonitor { resource: resource.to_owned() });
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -1,6 +1,6 @@
 //! Checks and waits for conditions in a real lab.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use cluster_engine::state::InterfaceState;
@@ -17,10 +17,10 @@ use crate::error::{PathContext, error_text};
 impl ScenarioCluster {
     /// Waits until a condition holds.
     pub(super) async fn wait(&self, condition: &Condition, timeout: Duration) -> Result<()> {
-        let started = Instant::now();
+        let started = self.lab_time();
         loop {
             let Err(actual) = self.check_condition(condition).await else { return Ok(()) };
-            if started.elapsed() >= timeout {
+            if self.lab_time() - started >= timeout {
                 bail!("not within {} ms; {}", timeout.as_millis(), error_text(&actual));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -29,10 +29,10 @@ impl ScenarioCluster {
 
     /// Succeeds if the condition holds now or within the tolerance.
     pub(super) async fn expect_holds(&self, condition: &Condition, tolerance: Duration) -> Result<()> {
-        let started = Instant::now();
+        let started = self.lab_time();
         loop {
             match self.check_condition(condition).await {
-                Err(_) if started.elapsed() < tolerance => tokio::time::sleep(POLL_INTERVAL).await,
+                Err(_) if self.lab_time() - started < tolerance => tokio::time::sleep(POLL_INTERVAL).await,
                 result => return result,
             }
         }
@@ -45,9 +45,9 @@ impl ScenarioCluster {
         if is_event {
             tokio::time::sleep(EVENT_DELAY).await;
         }
-        let started = Instant::now();
+        let started = self.lab_time();
         while self.check_condition(condition).await.is_ok() {
-            if is_event || started.elapsed() >= tolerance {
+            if is_event || self.lab_time() - started >= tolerance {
                 bail!("but it is so");
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -45,6 +45,7 @@ use cluster_sim::scenario::{Report, RunHistory, Runner, run_script};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
 
 use self::lab_client::LabClient;
@@ -105,6 +106,8 @@ struct RealRunner {
     keep: bool,
     clock: Clock,
     lab: Option<RunningLab>,
+    /// The lab time of `begin`.
+    began_at: Option<Duration>,
     timing: Timing,
     cluster: ScenarioCluster,
     /// The history of the lab, fetched when it is closed.
@@ -119,6 +122,8 @@ struct ScenarioCluster {
     listener: NoticeListener,
     host_check: Arc<Mutex<SingleHostCheck>>,
     clock: Clock,
+    /// `None` until the lab starts.
+    lab_clock: Option<LabClock>,
     nodes: Vec<String>,
     layout: NetworkLayout,
     /// The folder of each resource.
@@ -161,6 +166,7 @@ impl RealRunner {
             listener: NoticeListener::default(),
             host_check: Arc::default(),
             clock,
+            lab_clock: None,
             nodes: Vec::new(),
             layout: NetworkLayout::default(),
             resources: BTreeMap::new(),
@@ -181,6 +187,7 @@ impl RealRunner {
             keep,
             clock,
             lab: None,
+            began_at: None,
             timing: Timing::default(),
             cluster,
             history: None,
@@ -249,6 +256,7 @@ impl RealRunner {
         let lab = self.runtime.block_on(RunningLab::new(options))?;
         // Stored before it starts, so that it is stopped whatever happens next.
         let lab = self.lab.insert(lab);
+        self.cluster.lab_clock = Some(LabClock::open(lab.clock_path()).with_path(lab.clock_path())?);
         let mut interrupt = self.interrupt.clone();
         self.runtime.block_on(async {
             tokio::select! {
@@ -311,20 +319,22 @@ impl Runner for RealRunner {
         self.run_step(async |cluster| cluster.wait(&Condition::Settled, SETTLE_TIMEOUT).await)?;
         let now = self.clock.now();
         self.cluster.listener.with_transcript(|transcript| transcript.begin(now));
+        self.began_at = Some(self.cluster.lab_time());
         Ok(())
     }
 
     fn advance(&mut self, to: Moment) -> Result<()> {
-        let now = self.clock.now();
-        let start_time = self.cluster.listener.with_transcript(|transcript| transcript.started_at()).unwrap_or(now);
+        let now = self.cluster.lab_time();
         let until = match to {
-            Moment::At(span) => start_time + span,
-            Moment::After(span) => now + span,
+            Moment::At(span) => self.began_at.unwrap_or(now) + Duration::from_millis(span.0),
+            Moment::After(span) => now + Duration::from_millis(span.0),
             Moment::Clock(_) => bail!("the time of day is that of this computer"),
         };
         // Real actions take time, so a target time that has just passed is not an error in the script.
-        self.run_step(async |_| {
-            tokio::time::sleep(Duration::from_millis(until.since(now).0)).await;
+        self.run_step(async |cluster| {
+            while cluster.lab_time() < until {
+                tokio::time::sleep(until.saturating_sub(cluster.lab_time())).await;
+            }
             Ok(())
         })
     }
@@ -376,6 +386,11 @@ impl Runner for RealRunner {
 }
 
 impl ScenarioCluster {
+    /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does not shorten them.
+    fn lab_time(&self) -> Duration {
+        Duration::from_millis(self.lab_clock.as_ref().map_or(0, LabClock::now_ms))
+    }
+
     /// Records an action of the script in the transcript.
     fn record_action(&self, text: &str) {
         let now = self.clock.now();

@@ -1,7 +1,6 @@
 //! Building the cluster of a scenario in the lab.
 
 use std::path::Path;
-use std::time::Instant;
 
 use anyhow::{Result, anyhow};
 use cluster_api::codes::win32;
@@ -148,10 +147,12 @@ impl ScenarioCluster {
     /// Sends a request that must succeed. ERROR_CLUSTER_NODE_DOWN is retried, because nodes that have just started do
     /// not know each other's addresses yet.
     async fn request_or_fail(&self, via_node: Option<&str>, request: impl Fn(&Client) -> Call<Accepted>) -> Result<()> {
-        let started = Instant::now();
+        let started = self.lab_time();
         loop {
             match self.request_at(via_node, &request).await? {
-                Err(error) if error.code() == win32::ERROR_CLUSTER_NODE_DOWN && started.elapsed() < CHANGE_TIMEOUT => {
+                Err(error)
+                    if error.code() == win32::ERROR_CLUSTER_NODE_DOWN && self.lab_time() - started < CHANGE_TIMEOUT =>
+                {
                     tokio::time::sleep(POLL_INTERVAL).await;
                 }
                 response => {
