@@ -193,7 +193,7 @@ fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     let other = ["n1", "n2", "n3"].into_iter().find(|name| *name != host).expect("one of three nodes is not the host");
     shell.run_ok(&["lab", "cut-storage", other]);
     shell.run_ok(&["lab", "show"]).assert_contains(&[&format!("Cut off from the quorum device: {other}.")]);
-    shell.run_ok(&["lab", "mend-storage", other]);
+    shell.run_ok(&["lab", "restore-storage", other]);
     assert_eq!(lab.get("/quorum")["Witness"]["HostNode"], host);
     // `node start` accepts the options of the PowerShell cmdlet.
     shell.run_ok(&["lab", "kill", other]);

@@ -3,6 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use cluster_view::history::{History, RoleLane, RoleStatus};
 use serde_json::{Value, json};
 use test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
@@ -61,6 +62,41 @@ fn ledger_keeps_each_entry_once_through_failovers() {
     let stored = stored_entries(&test_dir);
     assert!(stored.len() as u64 >= client["Acknowledged"].as_u64().unwrap());
     assert!(stored.iter().copied().eq(0..stored.len() as u64), "{stored:?}");
+}
+
+#[test]
+fn stopping_or_unplugged_ledger_counts_as_down() {
+    let test_dir = TestDir::new();
+    let lab = start_demo(&test_dir);
+    let cli = |args: &[&str]| {
+        let output = run_cli(&test_dir, args);
+        assert!(output.status.success(), "{output:?}");
+    };
+    let wait_for_lane = |predicate: &dyn Fn(&RoleLane) -> bool| {
+        lab.wait_until("/history", |json| {
+            let history = serde_json::from_value::<History>(json.clone());
+            history.is_ok_and(|history| history.roles.iter().any(|lane| lane.name == "Ledger" && predicate(lane)))
+        });
+    };
+    let (first, _) = wait_for_server(&lab, "");
+    cli(&["resource", "fault", "Ledger Server", "Offline", "delay", "3s"]);
+    cli(&["group", "move", "Ledger", "--wait"]);
+    let (second, _) = wait_for_server(&lab, &first);
+    wait_for_lane(&|lane| lane.outages.iter().any(|outage| outage.length(0) >= 3_000));
+    cli(&["resource", "fault", "Ledger Server", "--clear"]);
+
+    cli(&["lab", "unplug", &second]);
+    let request_count = lab.get("/lab/client")["Requests"].as_array().unwrap().len();
+    let (_, client) = wait_for_server(&lab, &second);
+    // One request may have been in progress.
+    let later = &client["Requests"].as_array().unwrap()[request_count + 1..];
+    assert!(later.iter().all(|request| request["Node"] != second.as_str()), "{later:?}");
+    assert_eq!((&client["Lost"], &client["Duplicated"]), (&json!(0), &json!(0)));
+    wait_for_lane(&|lane| {
+        let unreachable = lane.spans.iter().find(|span| span.state == RoleStatus::Unreachable);
+        unreachable.is_some_and(|span| lane.outages.iter().any(|outage| outage.from == span.from))
+    });
+    lab.cut_power();
 }
 
 #[test]

@@ -83,14 +83,14 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
     lab.node("n3").request_ok("PATCH", "/cluster", json!({ "Properties": { "Description": "from afar" } }));
     assert!(started_at.elapsed() >= Duration::from_millis(300), "a change at B needs a round trip to A");
 
-    let [cut, mend, kill, start] = &commands(faults)[..] else { panic!("the page shows four faults") };
+    let [cut, restore, kill, start] = &commands(faults)[..] else { panic!("the page shows four faults") };
     let majority = lab.node("n1");
     let wait_for_n3 = |state: &str| {
         majority.wait_until_timeout(Duration::from_secs(120), "/nodes/n3", |node: &Value| node["State"] == state)
     };
     check(cut, 0, "");
     wait_for_n3("Down");
-    check(mend, 0, "");
+    check(restore, 0, "");
     wait_for_n3("Up");
     check(kill, 0, "");
     wait_for_n3("Down");

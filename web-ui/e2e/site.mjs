@@ -90,9 +90,9 @@ await steps.step('the last node goes on with the witness; without any the cluste
 
 await steps.step('a link is cut and mended, and the run goes on in the dashboard', async () => {
   await press('Cut a link');
-  await press('Mend the link');
+  await press('Restore the link');
   await press('Cut a link');
-  await page.getByRole('button', { name: 'Mend the link' }).waitFor();
+  await page.getByRole('button', { name: 'Restore the link' }).waitFor();
   await link('Open it full size').click();
   await sees('sim-bar', 'Playground');
   await page.locator('[data-testid="group-Ledger"]').waitFor();

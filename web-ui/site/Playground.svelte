@@ -122,7 +122,10 @@
         {@render action(`Start ${stopped.length > 1 ? 'all' : stopped[0]}`, `start ${stopped.join(' ')}`, 'play')}
       {/if}
       {#if isCut || running.length > 1}
-        {@render action(isCut ? 'Mend the link' : 'Cut a link', isCut ? 'mend all' : `cut ${running[0]} ${running[1]}`)}
+        {@render action(
+          isCut ? 'Restore the link' : 'Cut a link',
+          isCut ? 'restore all' : `cut ${running[0]} ${running[1]}`,
+        )}
       {/if}
       <button
         type="button"

@@ -25,7 +25,7 @@ interface Case {
 const CASES: Case[] = [
   {
     action: actions.killNodes(['n1', 'n 2']),
-    command: 'cluster lab kill n1 "n 2"',
+    command: "cluster lab kill n1 'n 2'",
     requests: ['POST /lab/kill {"Nodes":["n1","n 2"]}'],
   },
   {
@@ -61,7 +61,7 @@ const CASES: Case[] = [
   { action: actions.onlineGroup('Web'), command: 'cluster group online Web', requests: ['POST /groups/Web/online {}'] },
   {
     action: actions.offlineGroup('My Web'),
-    command: 'cluster group offline "My Web"',
+    command: "cluster group offline 'My Web'",
     requests: ['POST /groups/My%20Web/offline {}'],
   },
   { action: actions.moveGroup('Web'), command: 'cluster group move Web', requests: ['POST /groups/Web/move {}'] },
@@ -93,7 +93,7 @@ const CASES: Case[] = [
   },
   {
     action: actions.restartForNewProperties('Web IP'),
-    command: 'cluster resource restart "Web IP"',
+    command: "cluster resource restart 'Web IP'",
     requests: ['POST /resources/Web%20IP/offline?wait=60 {}', 'POST /resources/Web%20IP/online {}'],
   },
   {
@@ -103,7 +103,7 @@ const CASES: Case[] = [
   },
   {
     action: actions.setTypeProperty('Generic Application', 'IsAlivePollInterval', 500),
-    command: 'cluster restype properties "Generic Application" IsAlivePollInterval=500',
+    command: "cluster restype properties 'Generic Application' IsAlivePollInterval=500",
     requests: ['PATCH /resource-types/Generic%20Application {"Properties":{"IsAlivePollInterval":500}}'],
   },
   {
@@ -113,7 +113,7 @@ const CASES: Case[] = [
   },
   {
     action: actions.setResourceParameter('App', 'Hosts', ['a', 'b c']),
-    command: 'cluster resource params App "Hosts=a,b c"',
+    command: "cluster resource params App 'Hosts=a,b c'",
     requests: ['PATCH /resources/App/parameters {"Hosts":["a","b c"]}'],
   },
   { action: actions.killNode('n1'), command: 'cluster lab kill n1', requests: ['POST /lab/nodes/n1/kill'] },
@@ -142,7 +142,7 @@ const CASES: Case[] = [
   },
   {
     action: actions.setStorage('n1', false),
-    command: 'cluster lab mend-storage n1',
+    command: 'cluster lab restore-storage n1',
     requests: ['PUT /lab/storage {"Node":"n1","Cut":false}'],
   },
   {
@@ -152,7 +152,7 @@ const CASES: Case[] = [
   },
   {
     action: actions.setQuorum('DiskOnly', 'Disk 1'),
-    command: 'cluster quorum set --disk-only "Disk 1"',
+    command: "cluster quorum set --disk-only 'Disk 1'",
     requests: ['PUT /quorum?wait=10 {"QuorumType":"DiskOnly","QuorumResource":"Disk 1"}'],
   },
   {
@@ -186,9 +186,7 @@ describe('actions', () => {
   });
 
   test('every kind of action is in the table', () => {
-    const kinds = Object.entries(allActions).filter(
-      ([, value]) => typeof value === 'function' && value !== allActions.shellQuote,
-    );
+    const kinds = Object.entries(allActions).filter(([, value]) => typeof value === 'function');
     expect(kinds.map(([name]) => name).filter((name) => !inTable.has(name))).toEqual([]);
   });
 
@@ -198,17 +196,5 @@ describe('actions', () => {
   });
 });
 
-describe('shellQuote', () => {
-  test.each([
-    ['n1', 'n1'],
-    ['two words', '"two words"'],
-    ['say "hi"', '"say \\"hi\\""'],
-    ['$HOME', '"\\$HOME"'],
-    ['`id`', '"\\`id\\`"'],
-    ['back\\slash', '"back\\\\slash"'],
-    ['', '""'],
-    ['Größe', '"Größe"'],
-    ["it's", '"it\'s"'],
-    ['a;b', '"a;b"'],
-  ])('%s is written %s', (argument, shell) => expect(actions.shellQuote(argument)).toBe(shell));
-});
+test('a command keeps the characters that a shell would expand', () =>
+  expect(actions.killNode('Pa55! $HOME').command).toBe("cluster lab kill 'Pa55! $HOME'"));

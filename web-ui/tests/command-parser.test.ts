@@ -24,7 +24,7 @@ describe('a typed command', () => {
   test.each([
     [
       'cluster group create "My SQL"',
-      'cluster group create "My SQL"',
+      "cluster group create 'My SQL'",
       { method: 'POST', path: '/groups', body: { Name: 'My SQL' } },
     ],
     ['group delete SQL', 'cluster group delete SQL', { method: 'DELETE', path: '/groups/SQL?force=false' }],
@@ -40,7 +40,7 @@ describe('a typed command', () => {
     ],
     [
       'resource create IP --type "IP Address" --group SQL',
-      'cluster resource create IP --type "IP Address" --group SQL',
+      "cluster resource create IP --type 'IP Address' --group SQL",
       { method: 'POST', path: '/resources', body: { Name: 'IP', Group: 'SQL', ResourceType: 'IP Address' } },
     ],
   ])('%s', (line, command, request) => expect(parseCommand(line)).toMatchObject({ command, requests: [request] }));
@@ -69,5 +69,6 @@ describe('a typed command', () => {
     ]);
     expect(completeCommand('Web')).toEqual([]);
   });
+  test('keeps an apostrophe in a name', () => expect(splitArgs(`delete "Bob's DB"`)).toEqual(['delete', "Bob's DB"]));
   test('is split as in a shell', () => expect(splitArgs(`a "b c" d'e f' "g`)).toEqual(['a', 'b c', 'de f', 'g']));
 });

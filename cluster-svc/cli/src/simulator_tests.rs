@@ -213,14 +213,15 @@ fn experiments_print_tables_and_json() {
     assert!(code == 0 && table.starts_with("FAULT") && table.contains("kill n1"), "{table}");
     let (_, json, _) = sim_command(&["sweep", &path("two"), "--pairs", "--json"]).expect("the command runs");
     let object: serde_json::Value = serde_json::from_str(&json).expect("JSON");
-    // 2 kills, 2 cuts, 1 resource, and all pairs.
-    assert_eq!(object["cases"].as_array().map(Vec::len), Some(5 + 10));
+    // 2 kills, 2 freezes, 2 cables, 1 link, 1 resource, and all pairs.
+    assert_eq!(object["cases"].as_array().map(Vec::len), Some(8 + 28));
     let error = sim_command(&["sweep", &path("absent")]).expect_err("there is no such file");
     assert!(error.to_string().contains("absent"), "{error}");
 
     let line = ["availability", "--nodes", "2", "--seeds", "1", "--minutes", "2", "--svg", &path("plot")];
     let (_, table, _) = sim_command(&line).expect("the command runs");
-    assert!(table.contains("DiskOnly") && table.contains("93.75"), "{table}");
+    // Each node is down a quarter of the time, so both are for 1/16 of a year.
+    assert!(table.contains("DiskOnly") && table.contains(" 32850 "), "{table}");
     assert!(fs::read_to_string(path("plot")).expect("the plot").starts_with("<svg"));
 
     let (code, text, _) = sim_command(&["--seed", "5", "--kind", "failing", "--shrink"]).expect("the command runs");
@@ -279,6 +280,7 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
             RoleStatus::Partial => &["PartialOnline", "Failed", "Pending"],
             RoleStatus::Starting | RoleStatus::Stopping => &["Pending"],
             RoleStatus::Offline | RoleStatus::Empty => &["Offline"],
+            RoleStatus::Unreachable => &["Online", "Pending"],
             RoleStatus::Failed => &["Failed"],
             // The cluster may not have missed the owner yet.
             RoleStatus::Away | RoleStatus::Unknown if !is_on_member => &["Online", "Offline", "Failed", "Pending"],

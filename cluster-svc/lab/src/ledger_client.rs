@@ -2,7 +2,7 @@
 //! and reads the ledger back. It knows nothing of the cluster, so its outages are a measurement from outside.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use axum::Json;
@@ -107,11 +107,16 @@ impl ReadBack {
 
 impl LedgerClient {
     /// Starts writing to the resource `server` of `group` at `url`, until the process ends.
-    pub(super) fn spawn(group: &str, server: &'static str, url: String) -> Result<Arc<LedgerClient>, reqwest::Error> {
+    pub(super) fn spawn(
+        lab: Weak<LabState>,
+        group: &str,
+        server: &'static str,
+        url: String,
+    ) -> Result<Arc<LedgerClient>, reqwest::Error> {
         let http = reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()?;
         let group = Mutex::new((group.to_owned(), None));
         let client = Arc::new(LedgerClient { server, group, url, log: Mutex::default() });
-        tokio::spawn(Arc::clone(&client).run(http));
+        tokio::spawn(Arc::clone(&client).run(http, lab));
         Ok(client)
     }
 
@@ -135,7 +140,7 @@ impl LedgerClient {
         }
     }
 
-    async fn run(self: Arc<Self>, http: reqwest::Client) {
+    async fn run(self: Arc<Self>, http: reqwest::Client, lab: Weak<LabState>) {
         let clock = Clock::start();
         let client = clock.wall_time().0;
         let mut read_back = ReadBack::default();
@@ -145,6 +150,8 @@ impl LedgerClient {
             ticks.tick().await;
             let sequence = self.log().acknowledged;
             let receipt = fetch::<LedgerReceipt>(http.post(&self.url).json(&LedgerEntry { client, sequence })).await;
+            // Loopback has no cable to pull, so the lab drops the responses that an unplugged node could not have sent.
+            let receipt = receipt.filter(|receipt| lab.upgrade().is_some_and(|lab| !lab.is_unplugged(&receipt.node)));
             self.log().record(clock.record_time(), receipt.as_ref().map(|receipt| receipt.node.clone()));
             let Some(LedgerReceipt { process_id, .. }) = receipt else { continue };
             if read_back.process_id != process_id {

@@ -134,6 +134,16 @@ impl LabState {
         networks.map(|network| (network, address_on(network, member))).collect()
     }
 
+    /// Whether all cables of a node are pulled.
+    pub(super) fn is_unplugged(&self, name: &str) -> bool {
+        let layout = self.layout();
+        let state = self.state();
+        state
+            .members
+            .get(name)
+            .is_some_and(|member| layout.networks_of(member.number).all(|network| member.unplugged.contains(&network)))
+    }
+
     /// The addresses of a node whose cables are pulled.
     pub(super) fn unplugged_addresses(&self, member: &LabNode) -> Unplugged {
         let address = |network: &u8| match self.layout().has_several() {

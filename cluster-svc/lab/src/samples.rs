@@ -13,6 +13,7 @@
 
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::PoisonError;
 use std::time::Duration;
 
@@ -88,7 +89,7 @@ pub(super) enum SampleError {
 }
 
 /// Creates the sample groups, unless they are there already, and starts the client. Returns what had to be left out.
-pub(super) async fn create(lab: &LabState) -> Result<Vec<String>, SampleError> {
+pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleError> {
     let existing = send(|| lab.rest.groups()).await?;
     let has_group = |name: &str| existing.iter().any(|group| group.name == name);
     let mut remarks = Vec::new();
@@ -129,7 +130,8 @@ pub(super) async fn create(lab: &LabState) -> Result<Vec<String>, SampleError> {
     remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
     match server_address(lab, LEDGER_SERVER).await {
         Some(address) if reserve(lab, address) => {
-            let client = LedgerClient::spawn(LEDGER, LEDGER_SERVER, format!("http://{address}/entries"))?;
+            let client =
+                LedgerClient::spawn(Arc::downgrade(lab), LEDGER, LEDGER_SERVER, format!("http://{address}/entries"))?;
             drop(lab.ledger_client.set(client));
         }
         Some(address) => remarks.push(format!("No client runs. {}", conflict(LEDGER_SERVER, address))),

@@ -127,8 +127,7 @@ impl FromStr for LinkQuality {
 /// # Errors
 /// Any other text, or more than [`MAX_DELAY_MS`].
 pub fn parse_delay_ms(text: &str) -> Result<u64, LinkQualityError> {
-    let in_seconds = || text.strip_suffix('s')?.parse::<u64>().ok()?.checked_mul(1_000);
-    let delay_ms = text.strip_suffix("ms").map_or_else(in_seconds, |number| number.parse().ok());
+    let delay_ms = crate::Millis::parse(text).map(|span| span.0);
     delay_ms.filter(|ms| *ms <= MAX_DELAY_MS).ok_or(LinkQualityError::Delay)
 }
 

@@ -61,4 +61,41 @@ impl Millis {
     pub const fn seconds(seconds: u64) -> Millis {
         Millis(seconds.saturating_mul(1000))
     }
+
+    /// Parses a number with the unit `ms`, `s`, `m`, `min`, `h` or `d`, such as `500ms` or `1.5s`.
+    ///
+    /// Returns `None` for any other text, and for a span that is too long or not a whole number of milliseconds.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Millis> {
+        let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
+        let unit_ms: u64 = match unit {
+            "ms" => 1,
+            "s" => 1_000,
+            "m" | "min" => 60_000,
+            "h" => 3_600_000,
+            "d" => 86_400_000,
+            _ => return None,
+        };
+        let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+        let scale = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
+        let scaled_ms = format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_ms)?;
+        scaled_ms.is_multiple_of(scale).then_some(Millis(scaled_ms / scale))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_have_a_unit_and_may_have_a_fraction() {
+        for (text, ms) in
+            [("0s", 0), ("500ms", 500), ("1.5s", 1_500), ("2m", 120_000), ("2min", 120_000), ("0.5d", 43_200_000)]
+        {
+            assert_eq!(Millis::parse(text), Some(Millis(ms)), "{text}");
+        }
+        for text in ["", "5", "s", ".s", "-1s", "1.2.3s", "0.5ms", "2 s", "2sec", "18446744073709551615h"] {
+            assert_eq!(Millis::parse(text), None, "{text}");
+        }
+    }
 }

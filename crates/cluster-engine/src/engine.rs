@@ -277,6 +277,14 @@ impl Engine {
         self.executor.activities()
     }
 
+    /// Whether this node has no connected cable through which clients could reach it.
+    #[must_use]
+    pub fn is_cut_off_from_clients(&self) -> bool {
+        let pulled = self.membership.disconnected_networks();
+        !pulled.is_empty()
+            && self.state().is_cut_off_from_clients(self.config().node, |network| pulled.contains(&network))
+    }
+
     /// How the last step has changed [`Engine::activities`], in order.
     #[must_use]
     pub fn activity_changes(&self) -> &[ActivityChange] {

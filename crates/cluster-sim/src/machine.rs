@@ -71,6 +71,8 @@ pub struct Instance {
     pub is_running: bool,
     /// It has reported Online, and has not stopped since.
     pub is_online: bool,
+    /// Offline or Terminate has been called, and has not finished.
+    pub is_stopping: bool,
     /// It has reported Online and does not run.
     pub is_falsely_online: bool,
     /// The generation and kind of the call in progress.
@@ -87,12 +89,12 @@ impl Instance {
     /// An instance that has just been opened.
     #[must_use]
     pub fn new(monitor: MonitorKey, timing: Timing) -> Instance {
-        let (is_running, is_online, is_falsely_online) = (false, false, false);
         Instance {
             monitor,
-            is_running,
-            is_online,
-            is_falsely_online,
+            is_running: false,
+            is_online: false,
+            is_stopping: false,
+            is_falsely_online: false,
             call: None,
             online_generation: 0,
             online_since: START,
@@ -117,6 +119,7 @@ impl Instance {
     pub fn stop(&mut self) {
         self.is_running = false;
         self.is_online = false;
+        self.is_stopping = false;
         self.is_falsely_online = false;
     }
 }
@@ -142,6 +145,8 @@ pub struct Machine {
     pub engine: Option<Engine>,
     /// Frozen (SIGSTOP): the service does nothing, but its resources run until the lease expires.
     pub frozen: bool,
+    /// Its monitors and resources are frozen together with the service, so they neither serve clients nor defend devices.
+    pub is_suspended: bool,
     /// Which incarnation of the service.
     pub incarnation: u64,
     /// Online resources that died with their monitor, not yet reported to the service.
@@ -234,6 +239,7 @@ impl Machine {
             pending_writes: VecDeque::new(),
             engine: None,
             frozen: false,
+            is_suspended: false,
             incarnation: 0,
             unreported_losses: clusreg::VecSet::new(),
             unreported_failures: clusreg::VecSet::new(),
@@ -339,8 +345,11 @@ impl Machine {
                 limit_ms: u32::try_from(limit).unwrap_or(u32::MAX),
             })
         };
-        if self.instances.get(&resource).is_some_and(|instance| instance.blocks(entry)) {
-            return Vec::new();
+        if let Some(instance) = self.instances.get_mut(&resource) {
+            instance.is_stopping |= matches!(entry, EntryPoint::Offline | EntryPoint::Terminate);
+            if instance.blocks(entry) {
+                return Vec::new();
+            }
         }
         match entry {
             EntryPoint::Open(spec) => {
@@ -450,6 +459,7 @@ impl Machine {
                 if is_current_call {
                     instance.call = None;
                     instance.is_online = true;
+                    instance.is_stopping = false;
                 }
                 is_current_call
             }
@@ -536,6 +546,7 @@ impl Machine {
     pub fn end_service(&mut self) {
         self.engine = None;
         self.frozen = false;
+        self.is_suspended = false;
         self.pending_writes.clear();
         self.hosted_witness = None;
     }

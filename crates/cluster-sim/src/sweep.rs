@@ -1,17 +1,16 @@
 //! A sweep: what becomes of a cluster after every single fault, and after every pair of them.
 //!
 //! Each case is a separate world, built from a [`Source`]. It settles, the faults are injected, and it settles again. The
-//! outcome is what is online where, whether there is quorum, and how long each group was online nowhere. The source
+//! outcome is what is online where, whether there is quorum, and how long each group was unavailable. The source
 //! cluster is not affected.
 
-use std::fmt;
-
-use cluster_api::{Guid, Millis, NodeId, Time, WindowsVersion};
+use cluster_api::{Guid, WindowsVersion};
 use cluster_engine::state::{ClusterState, NodeState, limits};
+use cluster_view::simulation::Conditions;
 use serde::Serialize;
 
 use crate::Replicas;
-use crate::forecast::ClusterCopy;
+use crate::forecast::{self, ClusterCopy, ForecastError, Question, quote_name};
 use crate::report::align_columns;
 use crate::scenario::script::Script;
 use crate::scenario::{self, Failure, SimRunner};
@@ -19,21 +18,9 @@ use crate::world::World;
 use crate::world::from_state::Snapshot;
 use crate::world::outages::GroupOutage;
 
-/// How long to wait for a world to settle, beyond `TIMEOUT_DETECTIONS` failure detection times.
-pub const SETTLE_TIMEOUT: Millis = Millis(240_000);
-const TIMEOUT_DETECTIONS: u64 = 10;
-/// A world has settled when nothing has changed for this many failure detection times, and at least for
-/// [`MIN_QUIET_TIME`].
-const QUIET_DETECTIONS: u64 = 3;
-const MIN_QUIET_TIME: Millis = Millis(3_000);
-/// The same while an arbitration or a resource's call may still end: the default of QuorumArbitrationTimeMax.
-const PENDING_QUIET_TIME: Millis = Millis(90_000);
-const POLL_INTERVAL: Millis = Millis(25);
-/// The failure count of a resource that fails permanently.
-const ALWAYS: u32 = u32::MAX;
 /// With more members than this, the table lists the missing ones instead.
 const MAX_LISTED_MEMBERS: usize = 8;
-/// With more nodes than this, single links are not cut: their number grows with the square.
+/// With more nodes or sites than this, single links are not cut: their number grows with the square.
 pub const MAX_NODES_FOR_LINKS: usize = 8;
 /// A cluster with more single faults is copied for each case: building it line by line would take far longer.
 const MAX_FAULTS_FOR_NEW_WORLDS: usize = 64;
@@ -64,7 +51,7 @@ impl Source {
         parse_setup(text, windows).map(Source::Script)
     }
 
-    /// A copy of the cluster that has settled.
+    /// A copy of the cluster that has settled, or has had ten minutes to do so.
     ///
     /// # Errors
     /// When it is too large, cannot be built, or has no quorum.
@@ -73,7 +60,7 @@ impl Source {
             Source::State(state) => {
                 check_limits(state)?;
                 let mut world = World::from_state(seed, state);
-                settle(&mut world);
+                let _ = world.settle();
                 world
             }
             Source::Copy(copy) => {
@@ -83,7 +70,7 @@ impl Source {
             Source::Snapshot(snapshot) => {
                 check_limits(&snapshot.state)?;
                 let mut world = snapshot.world(seed);
-                settle(&mut world);
+                let _ = world.settle();
                 world
             }
             Source::Script(script) => {
@@ -108,99 +95,53 @@ impl Source {
     }
 }
 
-/// One fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// The service of a node dies and does not come back.
-    Kill(NodeId, String),
-    /// All links of a node are cut.
-    Cut(NodeId, String),
-    /// A node loses its storage path.
-    Storage(NodeId, String),
-    /// No node can use the quorum device.
-    Witness(Guid, String),
-    /// A resource fails and never comes online again.
-    Resource(Guid, String),
-    /// The link between two nodes is cut.
-    Link([(NodeId, String); 2]),
-    /// A site loses its power, with its nodes and devices.
-    KillSite(String),
-    /// What is at a site reaches nothing beyond it.
-    CutSite(String),
+/// The part of a cluster that a fault affects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Category {
+    Node,
+    Network,
+    Storage,
+    Resource,
+    Site,
 }
 
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Fault::Kill(_, name) => write!(f, "kill {name}"),
-            Fault::Cut(_, name) => write!(f, "cut off {name}"),
-            Fault::Storage(_, name) => write!(f, "{name} loses storage"),
-            Fault::Witness(_, name) => write!(f, "lose '{name}'"),
-            Fault::Resource(_, name) => write!(f, "fail '{name}'"),
-            Fault::Link([(_, a), (_, b)]) => write!(f, "cut {a} {b}"),
-            Fault::KillSite(name) => write!(f, "kill site {name}"),
-            Fault::CutSite(name) => write!(f, "cut site {name}"),
-        }
+/// Every single fault that applies to this cluster, each as a line of a scenario.
+#[must_use]
+pub fn single_faults(world: &World) -> Vec<(Category, String)> {
+    let Some(state) = world.newest_state() else { return Vec::new() };
+    let members = state.nodes.values().filter(|node| node.state == NodeState::Up);
+    let nodes: Vec<String> = members.map(|node| quote_name(&node.config.name)).collect();
+    let sites: Vec<String> = world.sites.sites().iter().map(|site| quote_name(site)).collect();
+
+    let mut faults = Vec::new();
+    faults.extend(nodes.iter().map(|node| (Category::Node, format!("kill {node}"))));
+    faults.extend(nodes.iter().map(|node| (Category::Node, format!("freeze {node}"))));
+    faults.extend(nodes.iter().map(|node| (Category::Network, format!("unplug {node}"))));
+    if !world.devices.is_empty() {
+        faults.extend(nodes.iter().map(|node| (Category::Storage, format!("cut storage of {node}"))));
     }
+    if state.quorum.witness.is_some() {
+        faults.push((Category::Storage, "cut witness".to_owned()));
+    }
+    for resource in state.resources.values().filter(|resource| !state.is_quorum_resource(resource.id)) {
+        faults.push((Category::Resource, format!("fail {} permanently", quote_name(&resource.config.name))));
+    }
+    if nodes.len() <= MAX_NODES_FOR_LINKS {
+        faults.extend(pairs(&nodes).map(|(a, b)| (Category::Network, format!("cut {a} {b}"))));
+    }
+    if sites.len() > 1 {
+        faults.extend(sites.iter().map(|site| (Category::Site, format!("kill site {site}"))));
+        faults.extend(sites.iter().map(|site| (Category::Site, format!("cut site {site}"))));
+    }
+    if sites.len() <= MAX_NODES_FOR_LINKS {
+        faults.extend(pairs(&sites).map(|(a, b)| (Category::Site, format!("cut site {a} {b}"))));
+    }
+    faults
 }
 
-impl Fault {
-    /// Every single fault that applies to this cluster.
-    #[must_use]
-    pub fn all(world: &World) -> Vec<Fault> {
-        let Some(state) = world.newest_state() else { return Vec::new() };
-        let nodes = || state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| (n.id, n.config.name.clone()));
-        let mut faults: Vec<Fault> = nodes().map(|(id, name)| Fault::Kill(id, name)).collect();
-        faults.extend(nodes().map(|(id, name)| Fault::Cut(id, name)));
-        if let Some(witness) = &state.quorum.witness {
-            faults.extend(nodes().map(|(id, name)| Fault::Storage(id, name)));
-            faults.push(Fault::Witness(witness.resource, state.resource_name(witness.resource)));
-        }
-        let non_quorum = state.resources.values().filter(|r| !state.is_quorum_resource(r.id));
-        faults.extend(non_quorum.map(|r| Fault::Resource(r.id, r.config.name.clone())));
-        let members: Vec<(NodeId, String)> = nodes().collect();
-        // The only link of two nodes is cut with either of them.
-        if (3..=MAX_NODES_FOR_LINKS).contains(&members.len()) {
-            for (index, a) in members.iter().enumerate() {
-                faults.extend(members[index + 1..].iter().map(|b| Fault::Link([a.clone(), b.clone()])));
-            }
-        }
-        let sites = world.sites.sites();
-        if sites.len() > 1 {
-            faults.extend(sites.iter().cloned().map(Fault::KillSite));
-            faults.extend(sites.iter().cloned().map(Fault::CutSite));
-        }
-        faults
-    }
-
-    fn inject(&self, world: &mut World) {
-        match self {
-            Fault::Kill(node, _) => world.kill(*node),
-            Fault::Cut(node, _) => cut_off(world, &[*node]),
-            Fault::Link([(a, _), (b, _)]) => world.cut(*a, *b, true),
-            Fault::KillSite(site) => world.kill_site(site),
-            Fault::CutSite(site) => world.cut_site(site, None, true),
-            Fault::Storage(node, _) => world.cut_storage(*node, true),
-            Fault::Witness(resource, _) => {
-                if let Some(device) = world.devices.get_mut(resource) {
-                    device.is_broken = true;
-                }
-            }
-            Fault::Resource(resource, _) => {
-                let behaviour = crate::machine::Behaviour { fail_online: ALWAYS, ..world.default_behaviour };
-                world.behaviours.insert(*resource, behaviour);
-                world.fail_resource(*resource);
-            }
-        }
-    }
-}
-
-/// Cuts the links between these nodes and all others.
-fn cut_off(world: &mut World, nodes: &[NodeId]) {
-    let others: Vec<NodeId> = world.machines.keys().copied().filter(|other| !nodes.contains(other)).collect();
-    for node in nodes {
-        others.iter().for_each(|other| world.cut(*node, *other, true));
-    }
+/// Every unordered pair of items.
+fn pairs(items: &[String]) -> impl Iterator<Item = (&String, &String)> {
+    items.iter().enumerate().flat_map(|(index, a)| items[index + 1..].iter().map(move |b| (a, b)))
 }
 
 /// Why a cluster cannot be swept.
@@ -222,6 +163,9 @@ pub enum SweepError {
     /// A step before the scenario's `begin` fails.
     #[error("{}", scenario::join_failures(.0))]
     Setup(Vec<Failure>),
+    /// A fault cannot be injected.
+    #[error(transparent)]
+    Fault(#[from] ForecastError),
 }
 
 /// The status of a simulated cluster.
@@ -248,7 +192,7 @@ pub struct GroupStatus {
 /// One case.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Case {
-    /// The faults that were injected, as text.
+    /// The faults that were injected, as lines of a scenario.
     pub faults: Vec<String>,
     /// The cluster settled between them.
     pub is_sequence: bool,
@@ -256,8 +200,10 @@ pub struct Case {
     pub outages: Vec<GroupOutage>,
     /// The status afterwards.
     pub after: ClusterStatus,
-    /// From the last fault to the last change, virtual ms; `None`: it did not settle.
+    /// From the first fault to the last change, virtual ms; `None`: it did not settle.
     pub took_ms: Option<u64>,
+    /// What was still pending at the time limit, if it did not settle.
+    pub pending: Option<String>,
 }
 
 /// The outcome of a sweep.
@@ -303,12 +249,11 @@ pub fn sweep_worlds(
     progress: &mut dyn FnMut(usize, usize),
 ) -> Result<Sweep, SweepError> {
     let world = new_world()?;
-    let (before, faults) = (cluster_status(&world), Fault::all(&world));
-    let mut cases: Vec<(Vec<&Fault>, bool)> = faults.iter().map(|fault| (vec![fault], false)).collect();
+    let before = cluster_status(&world);
+    let faults: Vec<String> = single_faults(&world).into_iter().map(|(_, line)| line).collect();
+    let mut cases: Vec<(Vec<&String>, bool)> = faults.iter().map(|fault| (vec![fault], false)).collect();
     if options.pairs {
-        for (index, first) in faults.iter().enumerate() {
-            cases.extend(faults[index + 1..].iter().map(|other| (vec![first, other], false)));
-        }
+        cases.extend(pairs(&faults).map(|(first, second)| (vec![first, second], false)));
     }
     if options.sequences {
         for first in &faults {
@@ -318,16 +263,21 @@ pub fn sweep_worlds(
     let is_large = faults.len() > MAX_FAULTS_FOR_NEW_WORLDS;
     let total = cases.len();
     let mut results = Vec::with_capacity(total);
-    for (faults, is_sequence) in cases {
+    for (done, (faults, is_sequence)) in (1..).zip(cases) {
         let case_world = match is_large.then(|| world.copy()).flatten() {
             Some(mut copy) => {
-                settle(&mut copy);
+                let _ = copy.settle();
                 copy
             }
             None => new_world()?,
         };
-        results.push(run_case(case_world, &faults, is_sequence));
-        progress(results.len(), total);
+        match Case::run(case_world, &faults, is_sequence) {
+            Ok(case) => results.push(case),
+            // The first fault has stopped every node, so there is nothing left for the second to affect.
+            Err(ForecastError::Line { line, .. }) if line != *faults[0] => {}
+            Err(error) => return Err(error.into()),
+        }
+        progress(done, total);
     }
     Ok(Sweep { before, cases: results })
 }
@@ -370,74 +320,11 @@ fn check_limits(state: &ClusterState) -> Result<(), SweepError> {
     if state.nodes.values().any(|node| node.state == NodeState::Up) { Ok(()) } else { Err(SweepError::NoNodeUp) }
 }
 
-/// Injects faults into a settled world, at once or one after the other, and lets it settle again.
-#[must_use]
-pub fn run_case(mut world: World, faults: &[&Fault], is_sequence: bool) -> Case {
-    world.measure_outages();
-    for (index, fault) in faults.iter().enumerate() {
-        if is_sequence && index > 0 {
-            settle(&mut world);
-        }
-        fault.inject(&mut world);
-    }
-    let injected_at = world.now;
-    let took_ms = settle(&mut world).map(|at| at.since(injected_at).0);
-    let outages = world.outages().groups.into_iter().filter(|outage| outage.was_online).collect();
-    let faults = faults.iter().map(ToString::to_string).collect();
-    Case { faults, is_sequence, outages, after: cluster_status(&world), took_ms }
-}
-
-/// Runs until nothing changes any more. Returns the time of the last change; `None` if it does not settle in time.
-pub fn settle(world: &mut World) -> Option<Time> {
-    settle_observed(world, &mut |_| {})
-}
-
-/// Like [`settle`], and shows the world to `observe` at short intervals.
-pub(crate) fn settle_observed(world: &mut World, observe: &mut dyn FnMut(&World)) -> Option<Time> {
-    let started_at = world.now;
-    let mut last = (world.now, fingerprint(world));
-    loop {
-        world.run_until(world.now + POLL_INTERVAL, |_| {});
-        world.take_observations();
-        observe(world);
-        // In a copied cluster, the detection time is known only once the first machine has started.
-        let detection_ms = world.newest_state().map_or(0, |state| state.config.detection_time().0);
-        let quiet = world.now.since(last.0);
-        let current = fingerprint(world);
-        if current != last.1 {
-            last = (world.now, current);
-        } else if quiet >= Millis(detection_ms * QUIET_DETECTIONS).max(MIN_QUIET_TIME)
-            && (quiet >= PENDING_QUIET_TIME || !may_still_change(world))
-        {
-            return Some(last.0);
-        }
-        if world.now.since(started_at).0 >= SETTLE_TIMEOUT.0 + detection_ms * TIMEOUT_DETECTIONS {
-            return None;
-        }
-    }
-}
-
-/// Whether something is in progress, or a node without quorum may yet win the witness.
-fn may_still_change(world: &World) -> bool {
-    let has_witness = world.newest_state().is_some_and(|state| state.quorum.witness.is_some());
-    (has_witness && !has_quorum(world)) || scenario::pending_activity(world).is_some()
-}
-
 pub(crate) fn has_quorum(world: &World) -> bool {
     world.machines.values().any(|machine| machine.is_quorate(world.now))
 }
 
-/// What must stay constant in a settled world: each node's quorum, applied index and running resources.
-fn fingerprint(world: &World) -> Vec<(NodeId, bool, u64, Vec<Guid>)> {
-    let of_machine = |m: &crate::machine::Machine| {
-        let applied = world.state_of(m.id).map_or(0, |s| s.applied);
-        let running = m.instances.iter().filter(|(_, i)| i.is_running).map(|(id, _)| *id).collect();
-        (m.id, m.is_quorate(world.now), applied, running)
-    };
-    world.machines.values().map(of_machine).collect()
-}
-
-fn cluster_status(world: &World) -> ClusterStatus {
+pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
     let members: Vec<&crate::machine::Machine> = world.machines.values().filter(|m| m.is_quorate(world.now)).collect();
     let quorate_state = members.iter().filter_map(|m| world.state_of(m.id)).max_by_key(|s| s.applied);
     let mut groups = Vec::new();
@@ -460,6 +347,30 @@ fn cluster_status(world: &World) -> ClusterStatus {
 }
 
 impl Case {
+    /// Injects faults into a settled world, at once or one after the other, exactly as a forecast does.
+    ///
+    /// # Errors
+    /// If a fault is not a valid line for this cluster.
+    pub fn run(world: World, faults: &[impl AsRef<str>], is_sequence: bool) -> Result<Case, ForecastError> {
+        let faults: Vec<String> = faults.iter().map(|fault| fault.as_ref().to_owned()).collect();
+        let mut question = Question::default();
+        for fault in &faults {
+            if is_sequence && !question.lines.is_empty() {
+                question.lines.push("until settled".to_owned());
+            }
+            question.lines.push(fault.clone());
+        }
+        let result = forecast::run::play(world, &Conditions::default(), &question, false)?;
+        Ok(Case {
+            faults,
+            is_sequence,
+            outages: result.outages,
+            after: result.after,
+            took_ms: result.pending.is_none().then_some(result.duration_ms),
+            pending: result.pending.map(|pending| pending.to_string()),
+        })
+    }
+
     /// Its faults as one text.
     #[must_use]
     pub fn label(&self) -> String {
@@ -501,8 +412,12 @@ fn table_row(case: Option<&Case>, before: &ClusterStatus) -> Vec<String> {
         None => ["(none)", "-", "-"].map(str::to_owned),
         Some(case) => [
             case.label(),
-            case.took_ms.map_or("never".to_owned(), format_span),
-            case.worst_outage_ms().map_or("no end".to_owned(), format_span),
+            case.took_ms.map_or("over 10 min".to_owned(), format_span),
+            match case.worst_outage_ms() {
+                Some(ms) => format_span(ms),
+                None if case.pending.is_some() => "ongoing".to_owned(),
+                None => "no end".to_owned(),
+            },
         ],
     };
     let mut cells = vec![label, quorum, took, outage, members];

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::report::align_columns;
 use crate::scenario::CORE_GROUPS;
-use crate::sweep::{Case, Fault, SweepError, run_case};
+use crate::sweep::{Case, Category, SweepError, single_faults};
 use crate::world::World;
 
 /// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2 (reference 07.2).
@@ -25,8 +25,8 @@ const DAY_MS: f64 = 86_400_000.0;
 const RESTART_AND_FAIL_OVER: u32 = 2;
 
 /// What every report says of its limits.
-pub const SCOPE: &str =
-    "The faults were played on simulated copies. Hardware, drivers and the code of resources were not tested.";
+pub const SCOPE: &str = "The faults were played on simulated copies. Hardware, drivers and the code of resources were not tested.\n\
+     When only links between nodes or sites are cut, clients are assumed to reach every node.";
 
 /// How a test went; the worst is the greatest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -99,7 +99,7 @@ pub fn validate(
 ) -> Result<Report, ValidationError> {
     let mut validation = Validation::new(&new_world()?, status)?;
     while !validation.is_finished() {
-        validation.play_next(new_world()?);
+        validation.play_next(new_world()?)?;
         let (done, total) = validation.progress();
         progress(done, total);
     }
@@ -111,8 +111,8 @@ pub struct Validation {
     cluster: String,
     /// Those that need no simulation.
     tests: Vec<Test>,
-    /// Each with the name of its test, and its lines in a scenario.
-    faults: Vec<(&'static str, Fault, Vec<String>)>,
+    /// The name of a test, and a fault as a line of a scenario.
+    faults: Vec<(&'static str, String)>,
     /// Of the first faults.
     cases: Vec<Case>,
 }
@@ -143,10 +143,8 @@ impl Validation {
             ),
             test("Network", "Validate Heartbeat Settings", heartbeats(world, state)),
         ];
-        let faults = Fault::all(world).into_iter().filter(|_| state.nodes.len() > 1).filter_map(|fault| {
-            let lines = scenario_lines(&fault, state);
-            Some((failover_test(&fault)?, fault, lines))
-        });
+        let faults = if state.nodes.len() > 1 { single_faults(world) } else { Vec::new() };
+        let faults = faults.into_iter().filter_map(|(category, line)| Some((failover_test(category)?, line)));
         Ok(Validation { cluster: state.config.name.clone(), tests, faults: faults.collect(), cases: Vec::new() })
     }
 
@@ -162,10 +160,14 @@ impl Validation {
     }
 
     /// Plays the next fault, if there is one, on a new settled copy.
-    pub fn play_next(&mut self, world: World) {
-        if let Some((_, fault, _)) = self.faults.get(self.cases.len()) {
-            self.cases.push(run_case(world, &[fault], false));
+    ///
+    /// # Errors
+    /// If the fault does not apply to that copy.
+    pub fn play_next(&mut self, world: World) -> Result<(), SweepError> {
+        if let Some((_, fault)) = self.faults.get(self.cases.len()) {
+            self.cases.push(Case::run(world, &[fault], false)?);
         }
+        Ok(())
     }
 
     /// The report on what has been played.
@@ -175,27 +177,11 @@ impl Validation {
         for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, SITE_FAILURE] {
             let severity = if name == NODE_FAILURE { Outcome::Failed } else { Outcome::Warning };
             let own = self.faults.iter().zip(&self.cases).filter(|((test, ..), _)| *test == name);
-            let findings =
-                own.map(|((.., lines), case)| Finding { lines: lines.clone(), ..judge_case(case, severity) });
+            let findings = own.map(|(_, case)| Finding { lines: case.faults.clone(), ..judge_case(case, severity) });
             tests.push(test("Failover", name, findings.collect()));
         }
         let outcome = tests.iter().map(|test| test.outcome).max().unwrap_or(Outcome::Success);
         Report { cluster: self.cluster.clone(), outcome, tests }
-    }
-}
-
-/// Empty if the language has no line for the fault.
-fn scenario_lines(fault: &Fault, state: &ClusterState) -> Vec<String> {
-    match fault {
-        Fault::Kill(..) | Fault::Link(_) => vec![fault.to_string()],
-        Fault::Cut(id, name) => {
-            let others = state.nodes.values().filter(|other| other.id != *id);
-            others.map(|other| format!("cut {name} {}", other.config.name)).collect()
-        }
-        Fault::Storage(_, name) => vec![format!("cut storage of {name}")],
-        Fault::KillSite(site) => vec![format!("kill site \"{site}\"")],
-        Fault::CutSite(site) => vec![format!("cut site \"{site}\"")],
-        Fault::Witness(..) | Fault::Resource(..) => Vec::new(),
     }
 }
 
@@ -227,29 +213,31 @@ const STORAGE_FAILURE: &str = "Validate Witness Failure";
 const SITE_FAILURE: &str = "Validate Site Failure";
 
 /// The test to which a fault belongs. A resource that fails on every node says nothing about the cluster.
-fn failover_test(fault: &Fault) -> Option<&'static str> {
-    match fault {
-        Fault::Kill(..) => Some(NODE_FAILURE),
-        Fault::Cut(..) | Fault::Link(_) => Some(NETWORK_FAILURE),
-        Fault::Storage(..) | Fault::Witness(..) => Some(STORAGE_FAILURE),
-        Fault::KillSite(_) | Fault::CutSite(_) => Some(SITE_FAILURE),
-        Fault::Resource(..) => None,
+fn failover_test(category: Category) -> Option<&'static str> {
+    match category {
+        Category::Node => Some(NODE_FAILURE),
+        Category::Network => Some(NETWORK_FAILURE),
+        Category::Storage => Some(STORAGE_FAILURE),
+        Category::Site => Some(SITE_FAILURE),
+        Category::Resource => None,
     }
 }
 
-/// The core groups are left out: they hold the witness, whose loss is no outage.
 fn judge_case(case: &Case, severity: Outcome) -> Finding {
-    let outages = || case.outages.iter().filter(|outage| !CORE_GROUPS.contains(&outage.name.as_str()));
-    let down: Vec<&str> = outages().filter(|outage| outage.is_down).map(|outage| outage.name.as_str()).collect();
-    let (outcome, text) = match outages().filter(|outage| outage.total_ms > 0).max_by_key(|outage| outage.total_ms) {
-        _ if !case.after.quorum => (severity, "the cluster loses quorum".to_owned()),
-        _ if !down.is_empty() => (severity, format!("no node brings '{}' online again", down.join("', '"))),
-        _ if case.took_ms.is_none() => (Outcome::Warning, "the cluster does not settle".to_owned()),
-        Some(worst) => {
-            let seconds = worst.total_ms as f64 / 1_000.0;
-            (Outcome::Success, format!("the longest outage is {seconds:.1} s, of '{}'", worst.name))
-        }
-        None => (Outcome::Success, "no outage".to_owned()),
+    let down: Vec<&str> =
+        case.outages.iter().filter(|outage| outage.is_down).map(|outage| outage.name.as_str()).collect();
+    let worst = case.outages.iter().filter(|outage| outage.total_ms > 0).max_by_key(|outage| outage.total_ms);
+    let (outcome, text) = if !case.after.quorum {
+        (severity, "the cluster loses quorum".to_owned())
+    } else if let Some(pending) = &case.pending {
+        (Outcome::Warning, format!("the cluster has not settled after 10 minutes; {pending}"))
+    } else if !down.is_empty() {
+        (severity, format!("no node makes '{}' available again", down.join("', '")))
+    } else if let Some(worst) = worst {
+        let seconds = worst.total_ms as f64 / 1_000.0;
+        (Outcome::Success, format!("the longest outage is {seconds:.1} s, of '{}'", worst.name))
+    } else {
+        (Outcome::Success, "no outage".to_owned())
     };
     finding(outcome, format!("{}: {text}.", case.label()))
 }

@@ -19,6 +19,7 @@ mod links;
 pub(crate) mod live_copy;
 pub mod outages;
 mod own_witness;
+pub mod settle;
 pub mod sites;
 pub mod witness;
 
@@ -154,6 +155,7 @@ pub struct World {
     pub sabotage: Sabotage,
     /// It continues a running cluster, and so do its copies.
     is_resumed: bool,
+    last_activity: settle::LastActivity,
     outage_meter: Option<OutageMeter>,
     /// `None` until [`World::record_history`]. Reading the history folds its records.
     history: Option<Box<RefCell<history::HistoryRecorder>>>,
@@ -247,6 +249,7 @@ impl World {
             rolling_crashes: false,
             sabotage,
             is_resumed: false,
+            last_activity: settle::LastActivity::default(),
             outage_meter: None,
             history: None,
             observer: None,
@@ -449,6 +452,12 @@ impl World {
     #[must_use]
     pub fn newest_state(&self) -> Option<&ClusterState> {
         self.machines.keys().filter_map(|id| self.state_of(*id)).max_by_key(|s| s.applied)
+    }
+
+    fn emit_notice(&mut self, node: NodeId, notice: Arc<Notice>) {
+        let lineage = self.machines.get(&node).map(|machine| machine.lineage).unwrap_or_default();
+        self.last_activity.record_notice(self.now, lineage, &notice);
+        self.observations.push(Observation::Notice { node, notice });
     }
 
     /// Takes the observations since the last call, and clears the facts.

@@ -4,6 +4,7 @@ mod availability;
 mod cables_and_subnets;
 mod clock_skew;
 mod conformance;
+mod downtime;
 mod failover_times;
 mod fault_sweep;
 mod forecasts;

@@ -35,12 +35,18 @@ fn check_column(plan: Plan, model: Model, expected: [f64; 4]) {
     assert_eq!(table.lines().filter(|line| line.contains(model.name())).count(), 4, "{table}");
     for (line, expected) in table.lines().skip(1).zip(expected) {
         let numbers: Vec<f64> = line.split([' ', '(', ')']).filter_map(|word| word.parse().ok()).collect();
-        let [_nodes, _runs, simulated, low, high, instant, exact] = numbers[..] else { panic!("{table}") };
-        assert!((exact - expected).abs() < 0.011, "exactly {expected}:\n{table}");
-        assert!((low..=high).contains(&expected), "{expected} is outside the interval:\n{table}");
-        // The interval is wide, because the failures are few. But under the same failures only the failovers make a difference:
-        // a few seconds for each of the group's nodes that dies, every 1800 s.
-        assert!((-0.02..0.5).contains(&(instant - simulated)), "{table}");
+        let [_nodes, _runs, downtime, _low, _high, without_quorum, availability] = numbers[..] else {
+            panic!("{table}")
+        };
+        let percent = |minutes: f64| 100.0 - minutes / 5_256.0;
+        assert!(
+            (percent(without_quorum) - expected).abs() < 0.011,
+            "exactly {expected}:
+{table}"
+        );
+        assert!((percent(downtime) - availability).abs() < 0.011, "{table}");
+        // Failovers add a few seconds whenever the group's node dies, which is every 1800 s.
+        assert!((-0.02..0.5).contains(&(expected - percent(downtime))), "{table}");
     }
 }
 
@@ -72,9 +78,38 @@ fn availability_of_a_disk_alone() {
 #[test]
 fn no_group_is_online_while_no_node_runs() {
     let plan = Plan { node: Rate { mtbf_s: 600, mttr_s: 1_800 }, ..PLAN };
-    let summary = Summary::new(&model_rows(plan, &[1], Model::NodeMajority, 30));
-    let (low, high) = summary.points[0].groups[0].availability.and_then(|share| share.interval).expect("an interval");
+    let rows = model_rows(plan, &[1], Model::NodeMajority, 30);
+    // Without the calculated value, the estimate comes from the runs alone.
+    let rows: Vec<Row> = rows.into_iter().map(|row| Row { exact_availability: None, ..row }).collect();
+    let (low, high) = interval(&rows);
     assert!(low < 0.25 && 0.25 < high && high < 0.4, "{low} to {high}");
+}
+
+/// The 95 % interval of the first group's availability.
+fn interval(rows: &[Row]) -> (f64, f64) {
+    Summary::new(rows).points[0].groups[0].availability.and_then(|share| share.interval).expect("an interval")
+}
+
+#[test]
+fn intervals_contain_the_known_answer_in_95_of_100_studies() {
+    let text = "nodes 1\ngroup Db on n1\nresource Sql in Db\nSql takes 30s online\nonline Db\nbegin\n";
+    // Db is available if the node is up, and has been for 30 s.
+    let answer = 0.75 * (-30.0_f64 / 1_800.0).exp();
+    let source = Source::from_scenario(text, None).expect("a scenario");
+    let rows = rows(&Study::of_cluster(PLAN, source, Seeds { first: 1, count: 200 * 6 }).expect("a study"));
+    let covered = rows.chunks(6).map(interval).filter(|(low, high)| (low..=high).contains(&&answer)).count();
+    println!("{covered} of 200 intervals contain the answer");
+    // The count is binomial, with a mean of 190 and a standard deviation of 3.
+    assert!((181..=198).contains(&covered), "{covered} of 200");
+}
+
+#[test]
+fn intervals_show_what_a_witness_is_worth() {
+    // Each node fails once a month for an hour. That costs 12 hours a year without a witness, and minutes with one.
+    let plan = Plan { duration: Millis(365 * 86_400_000), node: Rate { mtbf_s: 2_592_000, mttr_s: 3_600 }, ..PLAN };
+    let (_, best_without) = interval(&model_rows(plan, &[2], Model::NodeMajority, 5));
+    let (worst_with, _) = interval(&model_rows(plan, &[2], Model::NodeAndFileShareMajority, 5));
+    assert!(1.0 - best_without > 50.0 * (1.0 - worst_with), "{best_without}, {worst_with}");
 }
 
 #[test]
@@ -115,7 +150,7 @@ fn given_cluster_is_studied_with_its_weights_and_its_times() {
     // The cluster runs whenever its only voter does.
     assert!(point.exact_availability.is_some_and(|share| (share - 0.75).abs() < 1e-9), "{point:?}");
     // It restarts every 2400 s on average, and then Db takes 20 s: 0.8 %.
-    let lost = point.instant_availability.zip(point.groups[0].availability).map(|(instant, own)| instant - own.value);
+    let lost = point.exact_availability.zip(point.groups[0].availability).map(|(exact, own)| exact - own.value);
     assert!(lost.is_some_and(|lost| (0.002..0.03).contains(&lost)), "{point:?}");
     assert_eq!(study("nodes 2\nbegin\n", PLAN).err(), Some(StudyError::NoGroupOnline));
     assert_eq!(

@@ -21,7 +21,7 @@ fn cluster_time_offset_ms(world: &World) -> i64 {
 /// Kills every service and restarts it with this clock skew.
 fn restart_all(world: &mut World, skew: i64) {
     let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
-    nodes.iter().for_each(|node| world.kill(*node));
+    nodes.iter().for_each(|node| world.kill_service(*node));
     world.run_for(1_000);
     world.machines.values_mut().for_each(|machine| machine.skew = skew);
     nodes.iter().for_each(|node| world.start(*node));
@@ -78,7 +78,7 @@ fn event_times_recover_when_the_clock_is_corrected() {
     world.machines.values_mut().for_each(|machine| machine.skew = 0);
     let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
     // Only the service dies; the pending restart is part of the replicated state.
-    nodes.iter().for_each(|node| world.kill(*node));
+    nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     world.take_observations();
     world.run_for(5_000);
@@ -111,7 +111,7 @@ fn one_wrong_clock_of_three_does_not_affect_cluster_time() {
             for node in [1, 2, 3].map(NodeId) {
                 // The node restarts with a wrong clock and leads; then it restarts with a correct clock.
                 for skew in [skew, 0] {
-                    world.kill(node);
+                    world.kill_service(node);
                     world.run_for(500);
                     world.machines.get_mut(&node).expect("the machine exists").skew = skew;
                     world.start(node);
@@ -172,7 +172,7 @@ fn check_isolation(leader_dies_after_ms: u64) {
     }
     let (leader, owner, others) = (NodeId(1), NodeId(5), [2, 3, 4].map(NodeId));
     for node in others {
-        world.kill(node);
+        world.kill_service(node);
         world.machines.get_mut(&node).expect("the machine exists").skew = 30_000;
         world.start(node);
         run_until_settled(&mut world);
@@ -200,7 +200,7 @@ fn check_isolation(leader_dies_after_ms: u64) {
     others.into_iter().chain([leader]).for_each(|node| world.cut(node, owner, true));
     world.run_for(leader_dies_after_ms);
     assert_eq!(hosts(&world), [owner]);
-    world.kill(leader);
+    world.kill_service(leader);
     world.run_until(isolation_end, |world| assert!(hosts(world).len() <= 1, "it runs on {:?}", hosts(world)));
     assert!(
         matches!(hosts(&world)[..], [host] if others.contains(&host)),

@@ -1,6 +1,6 @@
 //! Sweeping a cluster over every fault and every pair of faults.
 
-use cluster_sim::sweep::{self, Case, Fault, Options, Source, Sweep, SweepError};
+use cluster_sim::sweep::{self, Case, Options, Source, Sweep, SweepError};
 
 const THREE_NODES: &str = "\
 nodes 3
@@ -17,9 +17,9 @@ fn sweep_reports_quorum_and_group_placement() {
     let state = sweep::state_from_scenario(&script).expect("a cluster");
     let mut progress = (0, 0);
     let result = sweep::sweep(&state, 1, true, &mut |done, total| progress = (done, total)).expect("a sweep");
-    // 3 kills, 3 cuts, 2 resources, 3 links; and all pairs of them.
-    assert_eq!(result.cases.len(), 11 + 55);
-    assert_eq!(progress, (66, 66));
+    // 3 kills, 3 freezes, 3 cables, 2 resources, 3 links; and all pairs of them.
+    assert_eq!(result.cases.len(), 14 + 91);
+    assert_eq!(progress, (105, 105));
     assert!(result.before.quorum && result.before.members.len() == 3);
     let case = |faults: &[&str]| result.cases.iter().find(|c| c.faults == faults).expect("the case is there");
     let placement = |faults: &[&str], name: &str| {
@@ -33,10 +33,10 @@ fn sweep_reports_quorum_and_group_placement() {
     // Two of three at once: no majority is left.
     let lost = case(&["kill n1", "kill n2"]);
     assert!(!lost.after.quorum && lost.after.groups.iter().all(|g| g.node.is_none()), "{lost:?}");
-    assert!(placement(&["fail 'App'"], "Web").1 != "Online");
-    assert_eq!(placement(&["fail 'App'"], "Db").1, "Online");
+    assert!(placement(&["fail App permanently"], "Web").1 != "Online");
+    assert_eq!(placement(&["fail App permanently"], "Db").1, "Online");
     let table = result.table();
-    assert!(table.lines().count() == 68 && table.contains("LOST"), "{table}");
+    assert!(table.lines().count() == 107 && table.contains("LOST"), "{table}");
     let json = serde_json::to_value(&result).expect("JSON");
     assert_eq!(json["cases"][0]["faults"][0], "kill n1");
 }
@@ -96,8 +96,8 @@ fn copy_of_a_world_keeps_its_sites_and_times() {
     let world = Source::from_scenario(text, None).expect("a scenario").world(1).expect("a cluster");
     let outage_ms = |site: &str| {
         let mut copy = world.copy().expect("a node runs");
-        sweep::settle(&mut copy);
-        sweep::run_case(copy, &[&Fault::KillSite(site.to_owned())], false).worst_outage_ms()
+        copy.settle().expect("it settles");
+        Case::run(copy, &[format!("kill site {site}")], false).expect("a fault").worst_outage_ms()
     };
     let takeover_ms = outage_ms("A");
     assert!(takeover_ms.is_some_and(|ms| (17_000..23_000).contains(&ms)), "{takeover_ms:?}");
@@ -113,6 +113,7 @@ fn sweep_shows_the_outages_of_sites_and_single_links() {
     // Web runs in Oslo, and Rome has two of the three votes. Db was offline before, so it has no outage.
     assert!(outage_ms("kill site Oslo").is_some_and(|ms| ms >= 750), "{}", result.table());
     assert!(outage_ms("cut site Rome").is_some_and(|ms| ms > 0), "{}", result.table());
+    assert_eq!(case(&result, "cut site Oslo Rome").after.members, ["n2", "n3"]);
     assert_eq!(outage_ms("kill site Rome"), None);
     assert_eq!(outage_ms("cut n2 n3"), Some(0));
     assert_eq!(case(&result, "cut n2 n3").after.members.len(), 2, "members all hear each other");
@@ -125,4 +126,15 @@ fn faults_in_sequence_are_survived_where_a_pair_is_not() {
     let result = sweep_scenario("nodes 3\nbegin\n", Options { pairs: true, sequences: true });
     assert!(!case(&result, "kill n2 + kill n3").after.quorum);
     assert_eq!(case(&result, "kill n3, then kill n2").after.members, ["n1"]);
+}
+
+#[test]
+fn every_fault_of_a_sweep_is_a_line_of_a_scenario() {
+    let setup = "nodes 2\nsite \"New York\" n1\nsite B n2\ndisk Q\nquorum disk only Q\ngroup Web on n1\n\
+                 resource \"Bob's App\" in Web\nonline Web\nbegin\n";
+    let result = sweep_scenario(setup, Options::default());
+    assert!(!case(&result, "cut witness").after.quorum);
+    for case in &result.cases {
+        assert_eq!(cluster_sim::scenario::run(&format!("{setup}{}\n", case.label())).failures, []);
+    }
 }

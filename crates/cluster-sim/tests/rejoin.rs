@@ -20,7 +20,7 @@ fn setup_script(quarantine_threshold: u32) -> String {
 #[test]
 fn groups_fail_over_when_an_isolated_node_fails_during_its_rejoin() {
     // The second cut ends so late that the period of isolation is over before the new lease is.
-    for (cut_ms, fault) in [(10_000, "kill"), (10_000, "freeze"), (20_500, "freeze")] {
+    for (cut_ms, fault) in [(10_000, "kill service of"), (10_000, "freeze service of"), (20_500, "freeze service of")] {
         for ms in 0..270 {
             assert_passes(&format!(
                 "{}partition n3 | n1 n2\nafter {cut_ms}ms\nheal\nafter {ms}ms\n{fault} n3\nafter 25s\n\
@@ -34,7 +34,9 @@ fn groups_fail_over_when_an_isolated_node_fails_during_its_rejoin() {
 /// The node is fenced 200 ms after it was declared down, unless it reconnects. It returns before and after that.
 #[test]
 fn groups_of_a_quarantined_node_move_although_it_reconnects() {
-    for (fault, repair) in [("kill n3", "start n3"), ("freeze n3", "thaw n3"), ("partition n3 | n1 n2", "heal")] {
+    for (fault, repair) in
+        [("kill service of n3", "start n3"), ("freeze service of n3", "thaw n3"), ("partition n3 | n1 n2", "heal")]
+    {
         for ms in (0..400).step_by(10) {
             assert_passes(&format!(
                 "{}{fault}\nuntil event 1672\nafter {ms}ms\n{repair}\nafter 2s\nexpect n3 Down\nexpect n3 runs nothing\n\

@@ -7,7 +7,7 @@ const SETUP: &str = "nodes 2\ngroup Web on n1\nresource App in Web\ndisk Q\nshar
 #[test]
 fn completion_offers_what_may_come_next() {
     for (line, expected) in [
-        ("kill ", &["monitor", "n1", "n2", "site"][..]),
+        ("kill ", &["monitor", "n1", "n2", "service", "site"][..]),
         ("kill n1 ", &["n2"]),
         ("move ", &["\"Available Storage\"", "\"Cluster Group\"", "Web"]),
         ("move Web ", &["from", "to"]),

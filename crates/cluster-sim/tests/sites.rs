@@ -70,7 +70,7 @@ fn distant_witness_is_won_later() {
 #[test]
 fn site_that_is_cut_off_loses_the_witness_and_one_without_power_its_own() {
     run(&format!(
-        "{TWO_NODES}begin\ncut site A\nuntil n2 runs R\nexpect n1 runs nothing\nmend site A\nuntil n1 is Up\n"
+        "{TWO_NODES}begin\ncut site A\nuntil n2 runs R\nexpect n1 runs nothing\nrestore site A\nuntil n1 is Up\n"
     ));
     run(&format!("{TWO_NODES}begin\ncut site A B\nafter 2min\nexpect outage of G 0s\nexpect quorum lost at n2\n"));
     run(&format!(
@@ -83,7 +83,8 @@ fn site_that_is_cut_off_loses_the_witness_and_one_without_power_its_own() {
 fn site_without_power_runs_nothing_in_isolation() {
     let cluster =
         format!("{THREE_NODES}group Vm on n1 set ResiliencyPeriod 60\nresource Guest in Vm\nonline Vm\nbegin\n");
-    run(&format!("{cluster}kill n1\nafter 1s\nexpect n1 runs Guest\n"));
+    run(&format!("{cluster}kill service of n1\nafter 1s\nexpect n1 runs Guest\n"));
+    run(&format!("{cluster}kill n1\nexpect n1 runs nothing\n"));
     run(&format!("{cluster}kill site A\nexpect n1 runs nothing\n"));
 }
 

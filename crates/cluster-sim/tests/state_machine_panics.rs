@@ -32,7 +32,7 @@ fn panicking_command_is_refused_on_every_node_and_survives_log_replay() {
     assert_eq!(Invariants::default().check(&world).map_err(|violation| violation.invariant), Err("no_panic"));
 
     for node in [1, 3].map(NodeId) {
-        world.kill(node);
+        world.kill_service(node);
         world.start(node);
     }
     world.run_for(10_000);

@@ -31,13 +31,13 @@ fn outages_s(text: &str, vary: &[&str]) -> Vec<f64> {
 
 #[test]
 fn outage_is_what_ran_nowhere_whatever_the_state_says() {
-    // The monitors of a killed service end within 50 ms. Nobody has missed n1 yet.
-    let early = "begin\nkill n1\nafter 500ms\nexpect Web Online on n1\nexpect outage of Web above 449ms\n\
+    // Nobody has missed n1 yet.
+    let early = "begin\nkill n1\nafter 500ms\nexpect Web Online on n1\nexpect outage of Web above 499ms\n\
                  expect outage of Web below 501ms\nuntil settled\nexpect outage of Db 0s\n";
     assert_eq!(scenario::run(&format!("{SETUP}{early}")).failures, []);
     let unattended = "begin\nkill n1 n2 n3\nafter 1h\nexpect outage of Db above 3599s\nexpect outage of Db 0s\n";
     let failures = scenario::run(&format!("{SETUP}{unattended}")).failures;
-    assert!(failures.len() == 1 && failures[0].text.contains("0s: it was online nowhere for 3"), "{failures:?}");
+    assert!(failures.len() == 1 && failures[0].text.contains("0s: it was unavailable for 3"), "{failures:?}");
     // A resource is not online before it says so, and outages add up.
     let moves = "App takes 7s online\nbegin\nmove Web to n2\nuntil settled\nmove Web to n3\nuntil settled\n\
                  expect outage of Web above 14s\nexpect outage of Web below 14200ms\n";
@@ -48,7 +48,7 @@ fn outage_is_what_ran_nowhere_whatever_the_state_says() {
 fn seeds_spread_a_fault_over_the_heartbeat_interval() {
     let text = format!("timing real\n{SETUP}{FAILOVER}");
     let outages: VecSet<u64> = rows(&text, &[], 30).iter().map(|row| row.groups[1].outage_ms).collect();
-    // Heartbeats come every second; only 50 ms of the spread can be the monitors'.
+    // Heartbeats come every second.
     assert!(outages.len() > 20 && outages[outages.len() - 1] - outages[0] > 500, "{outages:?}");
     let log = |seed: u64| scenario::run(&text.replace("nodes 3", &format!("nodes 3 seed {seed}"))).log;
     assert_eq!(study(&text, &[], 7).expect("a study").run(6).1, log(7), "a study plays a seed as a scenario does");
@@ -65,6 +65,7 @@ fn every_kind_of_parameter_takes_effect() {
     for (text, vary, longer_s) in [
         (plain.clone(), "SameSubnetThreshold=4,24", 4.5),
         (format!("{SETUP}App takes ${{start}} online\n{FAILOVER}"), "start=1..9s:8", 7.5),
+        (format!("# ${{SameSubnetThreshold}}\n{plain}"), "SameSubnetThreshold=4,24", 4.5),
         (witness("share"), "delay W=2s,12s", 9.0),
         (witness("disk").replace("W\nquorum", "W interval 9s # comment\nquorum"), "interval W=1s,4s", 6.0),
         (format!("{SETUP}begin\nfail App\nafter 12s\n"), "RestartDelay of App=500,8500", 7.5),
@@ -86,6 +87,22 @@ fn links_between_sites_can_be_varied() {
     let summary = Summary::new(&rows(&lossy, &["loss A B=0%,90%"], 2));
     let rates: Vec<f64> = summary.points.iter().map(|point| point.false_removals_per_day.value).collect();
     assert!(rates[0] == 0.0 && rates[1] > 0.0, "{rates:?}");
+}
+
+#[test]
+fn packet_loss_starts_at_begin() {
+    let text =
+        SETUP.replace("nodes 3\n", "nodes 3\nsite A n1\nsite B n2 n3\nlink A B loss 99%\n") + "begin\nafter 3min\n";
+    for row in rows(&text, &[], 3) {
+        assert!(row.failure.is_none() && row.false_removals > 0, "{row:?}");
+    }
+}
+
+#[test]
+fn downtime_that_was_never_seen_is_not_called_impossible() {
+    let summary = Summary::new(&rows(&format!("{SETUP}begin\nafter 1s\n"), &[], 3));
+    assert_eq!(summary.points[0].groups[0].mean_s.interval, None);
+    assert!(report::study::table(&summary).contains("none seen in 3 run(s)"));
 }
 
 #[test]
@@ -144,7 +161,7 @@ fn bad_parameters_are_refused_with_the_reason() {
         (&["Priority of Nobody=1"], "'Nobody'"),
         (&["SameSubnetThreshold=4,9999"], "with SameSubnetThreshold=9999: "),
         (&["delay W=1s"], "no line 'share W'"),
-        (&["loss A B=1%"], "link A B loss 1%: "),
+        (&["loss A B=1%"], "no line 'site A'"),
         (&["SameSubnetDelay=250", "samesubnetdelay=500"], "varied twice"),
         (&["SameSubnetDelay=250..300", "SameSubnetThreshold=4..40"], "at most 1000 combinations"),
     ] {
@@ -165,9 +182,7 @@ fn intervals_agree_with_the_tables() {
     // Standard errors of 1/sqrt(3) and 1; t is 4.303 with 2 degrees of freedom, and 2.201 with 11.
     check(statistics::mean(&[9.0, 10.0, 11.0]), [10.0, 7.516, 12.484]);
     check(statistics::mean(&[10.0 - 11_f64.sqrt(), 10.0 + 11_f64.sqrt()].repeat(6)), [10.0, 7.799, 12.201]);
-    // Newcombe (1998), "Two-sided confidence intervals for the single proportion": 81 of 263, and 0 of 20.
-    check(statistics::share(&[(81.0, 263.0)], 263), [0.308, 0.2553, 0.3662]);
-    check(statistics::share(&[(0.0, 5.0), (0.0, 5.0)], 20), [0.0, 0.0, 0.1611]);
+    check(statistics::share(0.5, &[(-9.0, 100.0), (-10.0, 100.0), (-11.0, 100.0)]), [0.4, 0.375, 0.425]);
     check(statistics::rate(&[(0.0, 1.0), (0.0, 1.0)]), [0.0, 0.0, 1.921]);
     assert_eq!(statistics::mean(&[3.0]), Estimate { value: 3.0, interval: None });
     let values: Vec<f64> = (1..=200).map(f64::from).collect();

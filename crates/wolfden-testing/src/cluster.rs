@@ -338,7 +338,7 @@ impl Cluster {
     /// Freezes the Cluster service of a node; its resources are terminated when its lease expires.
     #[track_caller]
     pub fn freeze(&mut self, node: &str) {
-        self.play(&format!("freeze {node}"));
+        self.play(&format!("freeze service of {node}"));
     }
 
     /// Resumes a node that was frozen.
@@ -355,8 +355,8 @@ impl Cluster {
 
     /// Restores all links that were cut.
     #[track_caller]
-    pub fn mend(&mut self) {
-        self.play("mend all");
+    pub fn restore(&mut self) {
+        self.play("restore all");
     }
 
     /// Injects a fault into every later call of an entry point of a resource, on all nodes.

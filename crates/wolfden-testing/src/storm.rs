@@ -87,7 +87,7 @@ pub(crate) fn run(cluster: &mut Cluster, seed: u64, check: &mut dyn FnMut(&mut C
     let mut storm = Storm { cluster, seed, rng: Rng::new(seed), targets, script: Vec::new() };
     let result = storm.begin().and_then(|online| {
         storm.inject_faults(check)?;
-        storm.mend()?;
+        storm.restore()?;
         storm.check_recovery(&online)?;
         Ok(storm.cluster.runner.end()?)
     });
@@ -150,7 +150,7 @@ impl Storm<'_> {
             (0..=9, _) if !frozen.is_empty() => format!("thaw {}", self.pick(&frozen)),
             (0..=1, _) if down.len() + 1 < nodes.len() => format!("kill {node}"),
             (0..=3, _) => return vec![format!("kill {node}"), format!("start {node}")],
-            (4, _) => format!("freeze {node}"),
+            (4, _) => format!("freeze service of {node}"),
             (5, _) if has_spare => format!("stop {node}"),
             (6, _) if node != other => format!("cut {node} {other}"),
             (7, _) if nodes.len() > 1 => {
@@ -185,7 +185,7 @@ impl Storm<'_> {
         arbitration::Action::AtCall { call, fault, ms: self.rng.between(1, MAX_LONG_PAUSE_MS) }.scenario_line(node)
     }
 
-    fn mend(&mut self) -> Result<(), StepError> {
+    fn restore(&mut self) -> Result<(), StepError> {
         self.play("heal")?;
         if self.cluster.world().has_own_witness() {
             // Until the faults that wait for a device call of the owner are over.

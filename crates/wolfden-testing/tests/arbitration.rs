@@ -297,7 +297,7 @@ fn an_own_type_is_the_witness_of_a_scenario() {
     let report = run_scenario(
         "nodes 2\ngroup Web on n1\nresource App in Web\nwitness Q type Lease set WaitMs 900\nonline Web\nbegin\n\
          expect votes n1 n2 witness\nexpect witness on n1\n\
-         cut n1 n2\nuntil step lost at n2\nexpect quorum kept at n1\nmend all\nuntil settled\n\
+         cut n1 n2\nuntil step lost at n2\nexpect quorum kept at n1\nrestore all\nuntil settled\n\
          stall n1 for 20s\nuntil witness on n2 within 19s\nuntil Web is Online on n2\nafter 20s\nuntil settled\n\
          kill n2\nuntil witness on n1\nuntil Web is Online on n1\n",
     );

@@ -58,6 +58,13 @@ impl Folder {
         String::from_utf8(output.stdout).expect("text")
     }
 
+    /// What a command prints that must exit with code 1.
+    fn run_failing(&self, line: &str) -> String {
+        let output = self.output(line);
+        assert_eq!(output.status.code(), Some(1), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).expect("text")
+    }
+
     fn rows(&self, name: &str) -> Vec<serde_json::Value> {
         self.read(name).lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
     }
@@ -83,7 +90,7 @@ fn commands_of_the_page_work() {
     }
     assert_eq!(folder.read("runs.csv").lines().count(), 1 + 3 * 2 * 6);
     assert!(folder.read("study.html").contains("Outage of Orders"));
-    assert!(folder.read("availability.html").contains("Unavailability of Role"));
+    assert!(folder.read("availability.html").contains("Downtime of Role per year"));
 }
 
 #[test]
@@ -101,15 +108,31 @@ fn results_depend_on_neither_threads_nor_shards() {
             folder.run(&format!("{study} --shard {shard}/3 {output}"));
         }
         assert_eq!(results("cluster sim merge c b a b"), expected);
-        assert!(folder.run("cluster sim merge a c").contains("Incomplete"));
+        assert!(folder.run_failing("cluster sim merge a c").contains("Incomplete"));
     }
+}
+
+#[test]
+fn failed_run_fails_the_study_and_its_merge() {
+    let folder = Folder::new();
+    folder.write(QUICK.0, &format!("{}expect Web Online on n1\n", QUICK.1));
+    assert!(folder.run_failing(&format!("{QUICK_STUDY} --runs 1 --csv rows")).contains("A run that failed"));
+    folder.run_failing("cluster sim merge rows");
+}
+
+#[test]
+fn shard_has_runs_of_every_value() {
+    let folder = Folder::new();
+    folder.run(&format!("{QUICK_STUDY} --vary SameSubnetThreshold=4,5,6 --runs 3 --shard 2/3 --jsonl rows"));
+    let points: Vec<_> = folder.rows("rows").iter().map(|row| row["point"].clone()).collect();
+    assert_eq!(points, [0, 1, 2]);
 }
 
 #[test]
 fn each_row_has_the_command_that_replays_it() {
     let folder = Folder::new();
     let scenario = format!("{QUICK_STUDY} --vary 'RestartDelay of App=100' --vary SameSubnetThreshold=4,8");
-    let availability = "cluster sim availability --model DiskOnly,NodeMajority --no-dynamic --timing real --node 600 60 \
+    let availability = "cluster sim availability --model DiskOnly,NodeMajority --no-dynamic --timing lab --node 600 60 \
                         --minutes 20";
     for (study, logged) in [(scenario.as_str(), "> kill n1"), (availability, " fails; ")] {
         folder.run(&format!("{study} --runs 2 --seed 40 --jsonl rows"));
@@ -166,7 +189,7 @@ fn interrupted_study_keeps_its_finished_rows() {
         let rest: Vec<String> = lines.collect();
         let status = study.0.wait().expect("a child");
         let merged: serde_json::Value =
-            serde_json::from_str(&folder.run("cluster sim merge rows --json")).expect("JSON");
+            serde_json::from_str(&folder.run_failing("cluster sim merge rows --json")).expect("JSON");
         let runs = merged["runs"].as_u64().expect("a number");
         assert!(runs >= 3, "{runs}");
         if signal != Signal::KILL {

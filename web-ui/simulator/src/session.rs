@@ -281,8 +281,8 @@ impl Session {
         let notices = match service_fault {
             Some((kind, nodes)) => {
                 let processes = match kind {
-                    ServiceFault::Kill => Some(ProcessState::Ended),
-                    ServiceFault::Freeze => Some(ProcessState::Frozen),
+                    ServiceFault::Kill | ServiceFault::KillService => Some(ProcessState::Ended),
+                    ServiceFault::Freeze | ServiceFault::FreezeService => Some(ProcessState::Frozen),
                     ServiceFault::Thaw
                     | ServiceFault::Start
                     | ServiceFault::ForceQuorum

@@ -3,6 +3,7 @@
  *
  * One function builds both, so the command shown always matches the click. Validation is left to the cluster.
  */
+import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
 import { encodeSegment, REQUEST_TIMEOUT_MS, type ApiRequest } from './client';
 
@@ -26,12 +27,6 @@ export interface FollowUp extends Action {
 
 /** How long the page waits for the offline half of a restart, in seconds. */
 export const RESTART_WAIT_S = 60;
-
-/** Quotes an argument for a POSIX shell, if needed. */
-export function shellQuote(argument: string): string {
-  if (/^[A-Za-z0-9_.:/@%+,=-]+$/.test(argument)) return argument;
-  return `"${argument.replace(/["\\$`!]/g, '\\$&')}"`;
-}
 
 const post = (path: string, body?: unknown): ApiRequest => ({ method: 'POST', path, body });
 const createAction = (label: string, hint: string, args: string[], ...requests: ApiRequest[]): Action => ({
@@ -306,7 +301,7 @@ export const setStorage = (node: string, cut: boolean): Action =>
   createAction(
     cut ? 'Cut storage' : 'Repair storage',
     cut ? `${node} runs on, but the quorum device is out of its reach` : `${node} reaches the quorum device again`,
-    [cut ? 'lab cut-storage' : 'lab mend-storage', shellQuote(node)],
+    [cut ? 'lab cut-storage' : 'lab restore-storage', shellQuote(node)],
     { method: 'PUT', path: '/lab/storage', body: { Node: node, Cut: cut } },
   );
 

@@ -1,5 +1,6 @@
 /** More actions, as in `actions.ts`: those of the lists, the pages of types and networks, and a resource's trace. */
-import { RESTART_WAIT_S, shellQuote, type Action } from './actions';
+import { quote as shellQuote } from 'shlex';
+import { RESTART_WAIT_S, type Action } from './actions';
 import { encodeSegment, type ApiRequest, type Method } from './client';
 import type { EntryPointFault } from './types';
 

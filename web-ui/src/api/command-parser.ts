@@ -2,7 +2,8 @@
  * Commands that can be typed into the search field. Each template pairs a `cluster` command line with
  * its request; words in capitals are placeholders.
  */
-import { shellQuote, type Action } from './actions';
+import { quote as shellQuote, split } from 'shlex';
+import type { Action } from './actions';
 import { encodeSegment, type ApiRequest } from './client';
 
 /** `NAME...` takes one or more values; brackets mark optional parts. */
@@ -55,7 +56,14 @@ const isPlaceholder = (word: string) => /^[A-Z]+(\.\.\.)?$/.test(word);
 
 /** Splits a line like a shell; an unclosed quote ends at the end of the line. */
 export function splitArgs(line: string): string[] {
-  return [...line.matchAll(/(?:"[^"]*"?|'[^']*'?|[^\s"'])+/g)].map(([word]) => word.replace(/["']/g, ''));
+  for (const closing of ['', '"', "'"]) {
+    try {
+      return split(line + closing);
+    } catch {
+      // The user is still typing, so try with a closing quote.
+    }
+  }
+  return [];
 }
 
 /** The values of the placeholders, or null if the arguments do not match the template. */

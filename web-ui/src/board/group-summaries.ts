@@ -74,7 +74,9 @@ export function summarizeGroups(
 /** The row shows the state that most needs attention, and counts the states if they differ. */
 function summarize(key: GroupSummary['key'], title: string, members: SummaryMember[], time: number): GroupSummary {
   const states = members.map((member) => stateAt(member.lane, time));
-  const counts = (['Failed', 'Away', 'Unknown', 'Starting', 'Stopping', 'Partial', 'Online', 'Offline'] as const)
+  const counts = (
+    ['Failed', 'Away', 'Unreachable', 'Unknown', 'Starting', 'Stopping', 'Partial', 'Online', 'Offline'] as const
+  )
     .map((state) => ({ ...ROLE_STYLES[state], count: states.filter((other) => other === state).length }))
     .filter(({ count }) => count > 0);
   const [first = { ...ROLE_STYLES.Empty, count: 0 }, ...rest] = counts;

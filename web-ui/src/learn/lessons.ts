@@ -187,7 +187,7 @@ const withShare: Lesson = {
       crash('n1'),
       shutDown('n1'),
       action('link', 'Cut the link', 'cut n1 n2'),
-      action('link', 'Repair the link', 'mend n1 n2'),
+      action('link', 'Repair the link', 'restore n1 n2'),
       cutPath('n2', 'share'),
     ],
     after: [

@@ -43,10 +43,10 @@ export function toScenarioLines(
     if (name === 'kill') return (fields.Nodes as string[]).map((node) => `kill ${quoteName(node)}`);
     if (name === 'heal') return ['heal', ...stopped.map((node) => `start ${quoteName(node)}`)];
     if (name === 'storage')
-      return [`${fields.Cut === true ? 'cut' : 'mend'} storage of ${quoteName(String(fields.Node))}`];
+      return [`${fields.Cut === true ? 'cut' : 'restore'} storage of ${quoteName(String(fields.Node))}`];
     if (name === 'links')
       return [
-        `${fields.Cut === true ? 'cut' : 'mend'} ${quoteName(String(fields.From))} ${quoteName(String(fields.To))}`,
+        `${fields.Cut === true ? 'cut' : 'restore'} ${quoteName(String(fields.From))} ${quoteName(String(fields.To))}`,
       ];
     const verb = {
       kill: 'kill',
@@ -137,6 +137,14 @@ export const isConfiguration = (line: string): boolean => /^(cluster|join|set|de
 
 const unquote = (name: string) => name.replaceAll('"', '');
 const DESCRIPTIONS: [RegExp, (...match: string[]) => string][] = [
+  [/^kill service of (.+)$/, (node) => `the Cluster service of ${node} is killed`],
+  [/^freeze service of (.+)$/, (node) => `the Cluster service of ${node} freezes`],
+  [/^kill site (.+)$/, (site) => `site ${site} loses power`],
+  [/^cut site ("[^"]+"|\S+)$/, (site) => `site ${site} is cut off`],
+  [/^cut site ("[^"]+"|\S+) (.+)$/, (a, b) => `the link between sites ${a} and ${b} is cut`],
+  [/^unplug (.+)$/, (node) => `${node} is unplugged`],
+  [/^cut witness$/, () => 'the witness becomes unreachable'],
+  [/^fail (.+) permanently$/, (resource) => `${resource} fails permanently`],
   [/^kill (\S+)$/, (node) => `${node} dies`],
   [/^kill (.+)$/, (nodes) => `${nodes.split(' ').join(' and ')} die together`],
   [/^freeze (.+)$/, (node) => `${node} freezes`],
@@ -159,8 +167,8 @@ const DESCRIPTIONS: [RegExp, (...match: string[]) => string][] = [
   [/^offline (.+)$/, (name) => `${name} is taken offline`],
   [/^online (.+)$/, (name) => `${name} is brought online`],
   [/^delete (.+?)( force)?$/, (name) => `${name} is deleted`],
-  [/^mend storage of (.+)$/, (node) => `${node} reaches the disk again`],
-  [/^mend (\S+) (\S+)$/, (a, b) => `${a} and ${b} hear each other again`],
+  [/^restore storage of (.+)$/, (node) => `${node} reaches the disk again`],
+  [/^restore (\S+) (\S+)$/, (a, b) => `${a} and ${b} hear each other again`],
   [/^heal$/, () => 'all is repaired'],
   [/^quorum node majority$/, () => 'the nodes alone vote'],
   [/^quorum node and \w+ (.+)$/, (witness) => `the nodes and ${witness} vote`],

@@ -94,7 +94,7 @@ export class HistoryView {
     const counts = new Map<string, number>();
     for (const lane of this.roles) {
       const span = spanAt(lane.Spans, this.at);
-      if (span?.Node != null && ['Online', 'Partial', 'Stopping', 'Starting'].includes(span.State))
+      if (span?.Node != null && ['Online', 'Partial', 'Stopping', 'Unreachable', 'Starting'].includes(span.State))
         for (const node of [span.Node, ...span.AlsoOn]) counts.set(node, (counts.get(node) ?? 0) + 1);
     }
     return counts;

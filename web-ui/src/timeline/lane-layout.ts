@@ -59,7 +59,8 @@ export const NODE_STYLES: Record<NodeStatus, StatusStyle> = {
 export const ROLE_STYLES: Record<RoleStatus, StatusStyle & { token: string }> = {
   Online: { label: 'Online', icon: 'check', shape: 'solid', token: '' },
   Partial: { label: 'Partly', icon: 'warning', shape: 'solid', token: '' },
-  Stopping: { label: 'Stopping', icon: 'dots', shape: 'solid', token: '' },
+  Stopping: { label: 'Stopping', icon: 'dots', shape: 'starting', token: 'starting' },
+  Unreachable: { label: 'Unreachable', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
   Starting: { label: 'Starting', icon: 'dots', shape: 'starting', token: 'starting' },
   Away: { label: 'Away', icon: 'cross', shape: 'outline', token: 'away', isBad: true },
   Failed: { label: 'Failed', icon: 'cross', shape: 'outline', token: 'away', isBad: true },

@@ -735,7 +735,7 @@ pub enum Lab {
     /// Cuts the path from a node to the quorum device
     CutStorage(Named),
     /// Repairs the path from a node to the quorum device
-    MendStorage(Named),
+    RestoreStorage(Named),
     /// Puts nodes at a site, and sets their FaultDomainId to it
     Site {
         /// A new site, or one that exists
@@ -755,7 +755,7 @@ pub enum Lab {
     /// Cuts a site off, or cuts the link between two, with the paths to the witness
     CutSite(SitePair),
     /// Repairs the links of a site, or the link between two
-    MendSite(SitePair),
+    RestoreSite(SitePair),
     /// Repairs one link; without names, repairs all links, cables and storage paths and starts all nodes
     Heal {
         /// One node

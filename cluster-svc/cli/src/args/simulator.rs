@@ -97,19 +97,21 @@ pub enum Experiment {
     Sweep(Sweep),
     /// Runs a scenario with many seeds while parameters vary, and reports the outages with confidence intervals
     ///
-    /// Exit code 0 also if lines of the scenario fail, which the table counts; 130 if interrupted. Finished rows are kept.
+    /// The exit code is 1 if a run fails, and 130 if the study is interrupted. Finished rows are kept.
     Study(Box<Study>),
     /// How much of the time groups are online under random failures: in a given cluster, or with each quorum model
     ///
     /// Every model meets the same failures. A time of 0 s to the next failure means never.
     Availability(Box<Availability>),
     /// Joins the rows that the shards of a study have written, and reports as the whole study would
+    ///
+    /// The exit code is 1 if a run has failed or is missing.
     Merge(Merge),
 }
 
 /// `cluster sim sweep`
 ///
-/// Each case is played in a copy: nodes and sites are killed and cut off, single links are cut (among 3 to 8 nodes), storage
+/// Each case is played in a copy: nodes are killed, frozen and unplugged, sites fail, links are cut (up to 8 nodes), storage
 /// is lost, resources fail for good. The table says whether quorum is kept, who is in it, which group is online where when
 /// everything has settled, and after how long an outage.
 #[derive(Args, Debug, Clone, PartialEq)]
@@ -175,7 +177,7 @@ pub struct Availability {
     /// Quorum models
     #[arg(long, value_delimiter = ',', default_values_t = Model::ALL)]
     pub model: Vec<Model>,
-    /// lab: a node is missed after a second; real: the times of Windows [default: lab]
+    /// lab: a node is missed after a second; real: the times of Windows [default: real]
     #[arg(long, value_name = "real|lab")]
     pub timing: Option<Timing>,
     /// Switch dynamic quorum off
@@ -256,23 +258,19 @@ pub struct StudyOutputs {
     pub svg: Option<PathBuf>,
 }
 
-/// A part of the runs of a study: every `count`th one, from the run `first` on.
+/// One of `count` consecutive parts of the runs of a study. Each part has all combinations of values, with some of the seeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
     /// Below `count`.
-    first: u64,
+    index: u64,
     count: u64,
 }
 
 impl Shard {
-    /// How many of `total` runs it has.
-    pub(crate) fn run_count(self, total: u64) -> u64 {
-        total.saturating_sub(self.first).div_ceil(self.count)
-    }
-
-    /// The number in the whole study of its run at this position.
-    pub(crate) fn run(self, position: u64) -> u64 {
-        self.first + position * self.count
+    /// The numbers of its runs in a study of `total` runs.
+    pub(crate) fn runs(self, total: u64) -> std::ops::Range<u64> {
+        let start = |index: u64| index * (total / self.count) + index.min(total % self.count);
+        start(self.index)..start(self.index + 1)
     }
 }
 
@@ -282,6 +280,6 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Shard, &'static str> {
         let numbers = text.split_once('/').and_then(|(k, n)| Some((k.parse::<u64>().ok()?, n.parse::<u64>().ok()?)));
         let valid = numbers.filter(|(k, n)| (1..=*n).contains(k));
-        valid.map(|(k, count)| Shard { first: k - 1, count }).ok_or("write K/N with K from 1 to N, such as 3/16")
+        valid.map(|(k, count)| Shard { index: k - 1, count }).ok_or("write K/N with K from 1 to N, such as 3/16")
     }
 }

@@ -68,8 +68,7 @@ fn parse_fault(fault: FaultArg, value: Option<&str>) -> Result<(FaultKind, Optio
 }
 
 fn parse_milliseconds(text: &str) -> Option<u32> {
-    let mut units = [("ms", 1), ("s", 1_000), ("m", 60_000)].into_iter();
-    units.find_map(|(unit, factor)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(factor))
+    u32::try_from(cluster_api::Millis::parse(text)?.0).ok()
 }
 
 fn fault_row(fault: &EntryPointFault) -> [String; 4] {

@@ -81,7 +81,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::Unplug(cables) => set_cables(session, cables, true).await,
         Lab::Plug(cables) => set_cables(session, cables, false).await,
         Lab::CutStorage(node) => set_storage_path(session, &node.name, true).await,
-        Lab::MendStorage(node) => set_storage_path(session, &node.name, false).await,
+        Lab::RestoreStorage(node) => set_storage_path(session, &node.name, false).await,
         Lab::Site { site, nodes, witness } => place(session, &site, nodes, witness).await,
         Lab::Link(SiteLink { site, other, latency_ms, jitter_ms, loss_ppm }) => {
             let quality = LinkQuality { latency_ms, jitter_ms, loss_ppm };
@@ -92,7 +92,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::CutSite(SitePair { site, other }) => {
             change_site(session, &site, SiteAction::Cut { to: other, cut: true }).await
         }
-        Lab::MendSite(SitePair { site, other }) => {
+        Lab::RestoreSite(SitePair { site, other }) => {
             change_site(session, &site, SiteAction::Cut { to: other, cut: false }).await
         }
         Lab::Heal { from: Some(from), to: Some(to) } => set_link(session, &from, &to, false, true, None).await,

@@ -27,7 +27,7 @@ use super::output::write_text;
 use crate::commands::configuration;
 use crate::error::{PathContext, usage_error};
 
-/// Exit code: an invariant was violated.
+/// Exit code: an invariant was violated, or a run of a study has failed or is missing.
 const EXIT_FAILED: u8 = 1;
 /// Upper bound of random seeds; small enough to be typed.
 const RANDOM_SEED_LIMIT: u64 = 1_000_000_000;

@@ -557,6 +557,7 @@ impl<'a> Converter<'a> {
             is_leaving: false,
             fatal_error: None,
             holds_witness: false,
+            is_cut_off_from_clients: false,
             unheard: BTreeSet::new(),
         };
         self.record(record::Fact::Node { node: node.to_owned(), report });

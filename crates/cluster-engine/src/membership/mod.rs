@@ -560,6 +560,11 @@ impl Membership {
         self.links.on_media_sense(cx, disconnected, out);
     }
 
+    /// The networks on which this node's cable is disconnected.
+    pub(crate) fn disconnected_networks(&self) -> &VecSet<Guid> {
+        self.links.disconnected()
+    }
+
     pub(crate) fn set_utc_offset(&mut self, minutes: i16) {
         self.local.set_utc_offset(minutes);
     }

@@ -209,6 +209,10 @@ impl Links {
         }
     }
 
+    pub(super) fn disconnected(&self) -> &VecSet<Guid> {
+        &self.disconnected
+    }
+
     /// Takes the networks on which this node's cable is disconnected now, and logs each change.
     pub(super) fn on_media_sense(&mut self, cx: &Context, disconnected: VecSet<Guid>, out: &mut Outbox) {
         for network in &cx.state().config.networks {

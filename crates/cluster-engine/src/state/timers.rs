@@ -71,6 +71,15 @@ impl ClusterState {
         timers.next
     }
 
+    /// Whether a timer delays the start of a group: GroupStartDelay, or the wait for its providers or for a node.
+    #[must_use]
+    pub fn has_delayed_start(&self) -> bool {
+        self.shutdown.wait_until.is_some()
+            || self.cold_start.wait_until.is_some() && !self.cold_start.waiting.is_empty()
+            || self.groups.values().any(|group| group.start_at.is_some())
+            || self.group_order_deadlines().next().is_some()
+    }
+
     fn next_node_or_cluster_deadline(&self) -> Option<Time> {
         let nodes =
             self.nodes.values().flat_map(|n| [n.quarantined_until.filter(|t| *t != UNTIL_CLEARED), n.leaving_until]);

@@ -233,7 +233,7 @@ impl Action {
             Action::Kill => format!("kill {node}"),
             Action::Start => format!("start {node}"),
             Action::Cut => format!("cut storage of {node}"),
-            Action::Mend => format!("mend storage of {node}"),
+            Action::Mend => format!("restore storage of {node}"),
             Action::Drift { ppm } => format!("drift {node} {ppm:+}ppm"),
             Action::Pause { ms } => format!("stall {node} for {ms}ms"),
             Action::AtCall { call, fault, ms } => match fault {

@@ -55,8 +55,8 @@ pub(super) fn left_out(copy: &ClusterCopy, groups: &[GroupForecast], results: &[
     if conditions.source != ConditionSource::Configuration && !conditions.lacks_quorum {
         sentences.extend(differences(copy, &results[0]));
     }
-    if results.iter().any(|result| !result.has_settled) {
-        sentences.push("What comes later: the simulated cluster was still changing when the runs ended.".to_owned());
+    if let Some(pending) = results.iter().find_map(|result| result.pending.as_ref()) {
+        sentences.push(format!("What happens after the first 10 minutes, when {pending}."));
     }
     if results.iter().flat_map(|result| result.groups.values()).any(|group| group.state == Some(GroupState::Failed)) {
         sentences.push("Later attempts to start a failed resource (RetryPeriodOnFailure).".to_owned());

@@ -6,7 +6,7 @@
 
 mod assumptions;
 mod role_trial;
-mod run;
+pub(crate) mod run;
 mod text;
 mod tolerance;
 mod verdict;
@@ -200,7 +200,7 @@ pub fn forecast_worlds(
     let runs = question.runs.unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS)).clamp(1, MAX_RUNS);
     let mut results: Vec<RunResult> = Vec::new();
     for seed in 1..=runs {
-        results.push(run::play(new_world(seed.into())?, copy, question, seed == 1)?);
+        results.push(run::play(new_world(seed.into())?, &copy.conditions, question, seed == 1)?);
     }
     let (mut groups, mut unaffected) = (Vec::new(), Vec::new());
     // Then all roles are expected back, so those that stay down are worth a sentence.

@@ -1,4 +1,4 @@
-//! One run of a forecast: the question is played in one world, and what clients would notice is measured.
+//! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and validation all use this.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,33 +6,35 @@ use cluster_api::{Guid, Millis, RequestError, Time};
 use cluster_engine::Engine;
 use cluster_engine::state::{ClusterState, DrainStatus, GroupState};
 use cluster_view::history::Incident;
+use cluster_view::simulation::Conditions;
 
 use super::verdict::is_consequence;
-use super::{Cause, ClusterCopy, ForecastError, OutageSample, Question};
-use crate::machine::Machine;
+use super::{Cause, ForecastError, OutageSample, Question};
 use crate::scenario::script::{Action, Condition, Moment, Script, Step, StepKind};
 use crate::scenario::{self, Runner, SimRunner};
-use crate::sweep;
+use crate::sweep::{self, ClusterStatus};
 use crate::world::World;
+use crate::world::outages::GroupOutage;
+use crate::world::settle::Pending;
 
-/// How often a world is given the time to settle while a call of a resource is in progress.
-const MAX_SETTLE_ROUNDS: usize = 10;
 /// How long the copy is watched before the question.
 const LEAD_MS: u64 = 200;
 /// The longest `wait` in a question.
 const MAX_WAIT: Millis = Millis(3_600_000);
-/// The longest ClusterGroupWaitDelay whose end is waited for.
-const MAX_COLD_START_WAIT: Millis = Millis(600_000);
 
 /// What one run has shown.
-pub(super) struct RunResult {
+pub(crate) struct RunResult {
     pub(super) had_quorum: bool,
     pub(super) has_quorum: bool,
     /// For some time no node could run anything.
     pub(super) was_interrupted: bool,
-    pub(super) has_settled: bool,
+    /// What was still pending at the time limit.
+    pub(crate) pending: Option<Pending>,
     /// Until the last change.
-    pub(super) duration_ms: u64,
+    pub(crate) duration_ms: u64,
+    pub(crate) after: ClusterStatus,
+    /// Of the groups that were online before the question, without the core groups.
+    pub(crate) outages: Vec<GroupOutage>,
     pub(super) cause: Option<Cause>,
     pub(super) refusal: Option<String>,
     /// The nodes whose drain has failed meanwhile.
@@ -66,23 +68,23 @@ pub(super) struct GroupResult {
 
 struct ForecastRunner<'a> {
     runner: SimRunner,
-    copy: &'a ClusterCopy,
+    conditions: &'a Conditions,
     was_interrupted: bool,
     last_change: Time,
     /// The groups that have waited until the end of ClusterGroupWaitDelay.
     waited: BTreeSet<Guid>,
 }
 
-/// `finds_cause`: a history is recorded, to learn what it calls the incident.
-pub(super) fn play(
+/// `conditions` has the times of resources that the question creates. `finds_cause`: a history is recorded, to learn what it calls the incident.
+pub(crate) fn play(
     world: World,
-    copy: &ClusterCopy,
+    conditions: &Conditions,
     question: &Question,
     finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
     let runner = SimRunner::from_copy(world);
     let mut player =
-        ForecastRunner { runner, copy, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
+        ForecastRunner { runner, conditions, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
     for line in &question.setup {
         if let Some(problem) = player.play_line(line)? {
             return Err(ForecastError::Line { line: line.clone(), problem });
@@ -98,9 +100,10 @@ pub(super) fn play(
     }
     // What is there before the question must not seem to follow from it.
     world.run_for(LEAD_MS);
-    world.measure_client_outages();
+    world.measure_outages();
     let asked_at = world.now;
-    let (had_quorum, before) = (sweep::has_quorum(world), world.client_outages());
+    let had_quorum = sweep::has_quorum(world);
+    let before = world.outages_with_core_groups().groups;
     let state_before = world.newest_state().cloned();
     let had_lease = responsive_nodes(world, true);
     let mut refusal = None;
@@ -110,16 +113,16 @@ pub(super) fn play(
             break;
         }
     }
-    let has_settled = player.settle();
+    let pending = player.settle();
     let waited = std::mem::take(&mut player.waited);
     let (was_interrupted, duration_ms) = (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
     let world = player.world();
     let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
-    for (before, after) in before.into_iter().zip(world.client_outages()) {
-        let name = after.outage.name;
+    for (before, after) in before.into_iter().zip(world.outages_with_core_groups().groups) {
+        let name = after.name;
         let outage = after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
             start_ms,
-            length_ms: after.node.is_some().then_some(after.outage.total_ms),
+            length_ms: after.node.is_some().then_some(after.total_ms),
             node: after.node.clone(),
         });
         let state = match world.newest_state() {
@@ -149,8 +152,10 @@ pub(super) fn play(
         had_quorum,
         has_quorum,
         was_interrupted,
-        has_settled,
+        pending,
         duration_ms,
+        after: sweep::cluster_status(world),
+        outages: world.outages().groups.into_iter().filter(|outage| outage.was_online).collect(),
         cause,
         refusal,
         undrained,
@@ -188,12 +193,10 @@ impl ForecastRunner<'_> {
                 return Err(error(problem.to_owned()));
             }
         }
-        let copy = self.copy;
+        let conditions = self.conditions;
         let world = self.world();
-        // A service that is killed or frozen stops serving before any of its resources has stopped.
-        world.running_version += 1;
         if let Some(state) = world.newest_state().cloned() {
-            state.resources.values().for_each(|resource| world.set_call_times(resource, &copy.conditions));
+            state.resources.values().for_each(|resource| world.set_call_times(resource, conditions));
         }
         Ok(None)
     }
@@ -206,39 +209,23 @@ impl ForecastRunner<'_> {
         self.was_interrupted |= was_interrupted;
     }
 
-    /// False if it does not settle.
-    fn settle(&mut self) -> bool {
-        let world = self.world();
-        let (mut was_interrupted, mut has_settled, mut last_change) = (false, false, world.now);
-        let mut waited = Vec::new();
-        for _ in 0..MAX_SETTLE_ROUNDS {
-            let mut observe = |world: &World| was_interrupted |= !may_run_resources(world);
-            let changed_at = sweep::settle_observed(world, &mut observe);
-            let is_quiet = changed_at.is_some();
-            last_change = changed_at.unwrap_or(world.now);
-            let has_call = |machine: &Machine| machine.instances.values().any(|instance| instance.call.is_some());
-            has_settled = is_quiet && !world.machines.values().filter(|m| m.is_responsive()).any(has_call);
-            if let Some((groups, span)) = cold_start_wait(world).filter(|_| has_settled) {
-                waited.extend(groups);
-                world.run_for(span.0);
-                has_settled = false;
+    /// Returns what is still pending at the time limit.
+    fn settle(&mut self) -> Option<Pending> {
+        let world = self.runner.world_mut().expect("the runner was made from a world");
+        let mut waiting: Vec<Guid> = Vec::new();
+        let mut wait_until = None;
+        let result = world.settle_observed(&mut |world| {
+            self.was_interrupted |= !may_run_resources(world);
+            let Some(state) = world.quorate_state() else { return };
+            if wait_until.is_some_and(|until| state.at >= until) {
+                self.waited.extend(&waiting);
             }
-            if has_settled || !is_quiet {
-                break;
-            }
-        }
-        self.was_interrupted |= was_interrupted;
-        self.waited.extend(waited);
-        self.last_change = last_change;
-        has_settled
+            wait_until = state.cold_start.wait_until;
+            waiting = state.cold_start.waiting.iter().copied().collect();
+        });
+        self.last_change = *result.as_ref().unwrap_or(&world.now);
+        result.err()
     }
-}
-
-/// The groups that wait for their preferred nodes, and for how much longer at most. Nothing happens meanwhile.
-fn cold_start_wait(world: &World) -> Option<(Vec<Guid>, Millis)> {
-    let state = world.newest_state().filter(|_| sweep::has_quorum(world))?;
-    let span = state.cold_start.wait_until?.since(state.at);
-    (span <= MAX_COLD_START_WAIT).then(|| (state.cold_start.waiting.iter().copied().collect(), span))
 }
 
 /// The names of the nodes whose service runs with a lease, or without one.

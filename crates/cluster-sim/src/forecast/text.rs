@@ -18,7 +18,11 @@ const MAX_NAMED_GROUPS: usize = 2;
 #[must_use]
 pub fn quote_name(name: &str) -> String {
     let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "_.-".contains(letter));
-    if is_plain && !name.is_empty() { name.to_owned() } else { quote_scenario_word(name) }
+    // These words can stand where the name of a node can.
+    let is_keyword = ["all", "cluster", "monitor", "network", "service", "site", "storage", "to", "witness"]
+        .iter()
+        .any(|word| name.eq_ignore_ascii_case(word));
+    if is_plain && !is_keyword && !name.is_empty() { name.to_owned() } else { quote_scenario_word(name) }
 }
 
 /// What becomes of the groups and of quorum, as one clause.

@@ -6,8 +6,8 @@ use super::plot::{self, Mark, Plot};
 use super::{align_columns, escape_html};
 use crate::study::advice::{Answer, Conclusion};
 use crate::study::heartbeats::Design;
-use crate::study::statistics::Estimate;
-use crate::study::summary::{GroupSummary, PointSummary};
+use crate::study::statistics::{Estimate, two_digits};
+use crate::study::summary::{GroupSummary, MINUTES_PER_YEAR, PointSummary};
 use crate::study::{Setting, Summary, describe};
 
 const STYLE: &str = include_str!("study.css");
@@ -16,10 +16,10 @@ pub const PLOT_WIDTH: f64 = plot::WIDTH;
 /// Further groups are only in the table.
 const MAX_PLOTTED_GROUPS: usize = 12;
 const SCENARIO_COLUMNS: [&str; 6] =
-    ["outage p50", "p99", "mean (95 %)", "false removals a day (95 %)", "two owners", "failed"];
-const AVAILABILITY_COLUMNS: [&str; 3] = ["availability in % (95 %)", "instant", "exact"];
-const AVAILABILITY_NOTE: &str = "instant: under the same failures, if failovers took no time. \
-    exact: that in the long run, by a Markov chain, for up to 7 nodes whose links do not fail.";
+    ["outage p50", "max", "mean (95 %)", "false removals a day (95 %)", "two owners", "failed"];
+const AVAILABILITY_COLUMNS: [&str; 3] = ["downtime in min/year (95 %)", "min/year without quorum", "availability in %"];
+const AVAILABILITY_NOTE: &str = "The time without quorum is calculated with a Markov chain, for up to 7 nodes whose links do not fail. \
+    Where it is missing, the downtime includes only the failures that occurred in the runs.";
 
 /// The summary as text: a line for each combination of values and each group.
 #[must_use]
@@ -83,9 +83,9 @@ pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
         let plot = layout(summary, |point| group_mark(point, point.groups.iter().find(|group| group.name == *name)?));
         plots.push(match summary.has_random_failures {
             true => Plot {
-                title: format!("Unavailability of {name}"),
-                subtitle: "log scale, lower is better; 95 % interval; ◇ exact, if failovers took no time",
-                unit: " %",
+                title: format!("Downtime of {name} per year"),
+                subtitle: "log scale, lower is better; 95 % interval; ◇ time without quorum",
+                unit: " min",
                 is_logarithmic: true,
                 is_grouped: true,
                 ..plot
@@ -151,14 +151,17 @@ pub fn advice_plots(design: &Design, conclusion: &Conclusion, is_complete: bool,
 }
 
 fn group_mark(point: &PointSummary, group: &GroupSummary) -> Option<Mark> {
-    let Some(Estimate { value, interval }) = group.availability else {
+    let Some(downtime) = group.downtime_minutes_per_year else {
         let is_lower_bound = group.down_at_end_runs > 0;
         return Some(Mark { x: 0, value: group.median_s, interval: group.range_s, exact: None, is_lower_bound });
     };
-    let down = |share: f64| (1.0 - share) * 100.0;
-    let (low, high) = interval?;
-    let exact = point.exact_availability.map(down);
-    Some(Mark { x: 0, value: down(value), interval: (down(high), down(low)), exact, is_lower_bound: false })
+    // A downtime that was never seen has no place on a logarithmic scale.
+    (downtime.value > 0.0).then(|| Mark { exact: minutes_without_quorum(point), ..estimate_mark(downtime) })
+}
+
+/// Per year.
+fn minutes_without_quorum(point: &PointSummary) -> Option<f64> {
+    point.exact_availability.map(|share| (1.0 - share) * MINUTES_PER_YEAR)
 }
 
 fn estimate_mark(Estimate { value, interval }: Estimate) -> Mark {
@@ -226,17 +229,21 @@ pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
 }
 
 fn scenario_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [String; 6] {
-    let [median, p99, mean] = group.map_or(["-"; 3].map(str::to_owned), |group| {
-        let mut mean = format_estimate(group.mean_s, |seconds| format!("{seconds:.2} s"));
+    let [median, max, mean] = group.map_or(["-"; 3].map(str::to_owned), |group| {
+        let mut mean = if group.max_s > 0.0 {
+            format_estimate(group.mean_s, |seconds| format!("{seconds:.2} s"))
+        } else {
+            none_seen(point)
+        };
         if group.down_at_end_runs > 0 {
             let _ = write!(mean, ", no end in {}", group.down_at_end_runs);
         }
-        [format!("{:.2} s", group.median_s), format!("{:.2} s", group.p99_s), mean]
+        [format!("{:.2} s", group.median_s), format!("{:.2} s", group.max_s), mean]
     });
     let removals = format_estimate(point.false_removals_per_day, |rate| {
         format!("{rate:.*}", if rate == 0.0 || rate >= 100.0 { 0 } else { 2 })
     });
-    [median, p99, mean, removals, point.two_owners_runs.to_string(), point.failed_runs.to_string()]
+    [median, max, mean, removals, point.two_owners_runs.to_string(), point.failed_runs.to_string()]
 }
 
 fn availability_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [String; 3] {
@@ -245,9 +252,18 @@ fn availability_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [St
         let decimals = if share < 1.0 { -(1.0 - share).log10().floor() - 1.0 } else { 0.0 };
         format!("{:.*}", decimals.clamp(2.0, 8.0) as usize, share * 100.0)
     };
-    let simulated = group.and_then(|group| group.availability).map(|estimate| format_estimate(estimate, percent));
-    let cells = [simulated, point.instant_availability.map(percent), point.exact_availability.map(percent)];
+    let minutes = |minutes: f64| if minutes > 0.0 { two_digits(minutes) } else { "0".to_owned() };
+    let downtime = group.and_then(|group| {
+        let estimate = group.downtime_minutes_per_year?;
+        Some(if group.max_s > 0.0 { format_estimate(estimate, minutes) } else { none_seen(point) })
+    });
+    let availability = group.filter(|group| group.max_s > 0.0).and_then(|group| group.availability);
+    let cells = [downtime, minutes_without_quorum(point).map(minutes), availability.map(|share| percent(share.value))];
     cells.map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
+}
+
+fn none_seen(point: &PointSummary) -> String {
+    format!("none seen in {} run(s)", point.runs)
 }
 
 fn format_estimate(Estimate { value, interval }: Estimate, format: impl Fn(f64) -> String) -> String {

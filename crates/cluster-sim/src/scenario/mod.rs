@@ -22,7 +22,7 @@
 //! | `parse`, `tokens`, `syntax_error` | parsing it |
 //! | `runner` | running it, on any [`Runner`] |
 //! | `transcript`, [`log_entry`] | its log |
-//! | `sim_runner` | the simulated runner: actions, conditions, and whether it has settled |
+//! | `sim_runner` | the simulated runner: actions and conditions |
 //! | [`split_brain`] | how long a group ran twice after a forced quorum |
 //! | [`golden`] | the expected log |
 
@@ -43,9 +43,9 @@ pub use parse::{
 };
 pub use runner::{Runner, run_script};
 pub use sim_runner::error::{Mismatch, SimError, describe_votes, describe_witness};
-pub(crate) use sim_runner::settled::pending_activity;
 pub use sim_runner::{CapturedNotice, SimRunner};
 pub use tokens::parse_duration;
+pub(crate) use tokens::{split_words, strip_comment};
 pub use transcript::Transcript;
 
 use cluster_view::history::History;

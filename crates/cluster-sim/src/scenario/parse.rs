@@ -160,7 +160,12 @@ const VERBS: &[Verb] = &[
     ),
     verb("join", "join NODE", Section::Anywhere, VerbParser::Operation),
     verb("write", "write at NODE", Section::Anywhere, VerbParser::Custom(actions::parse_write)),
-    verb("fail", "fail RESOURCE [on request [from NODE]]", Section::Anywhere, VerbParser::Custom(actions::parse_fail)),
+    verb(
+        "fail",
+        "fail RESOURCE [on request [from NODE]] | fail RESOURCE permanently",
+        Section::Anywhere,
+        VerbParser::Custom(actions::parse_fail),
+    ),
     verb(
         "fault",
         "fault RESOURCE ENTRY-POINT fail CODE|hang|lie|delay SPAN [once] [on NODE...]",
@@ -169,15 +174,15 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "kill",
-        "kill NODE... | kill site SITE | kill monitor of RESOURCE",
+        "kill NODE... | kill site SITE | kill service of NODE... | kill monitor of RESOURCE",
         Section::Anywhere,
         VerbParser::Custom(actions::parse_kill),
     ),
     verb(
         "freeze",
-        "freeze NODE...",
+        "freeze NODE... | freeze service of NODE...",
         Section::Anywhere,
-        VerbParser::Custom(|tokens, symbols| actions::parse_service_fault(tokens, symbols, ServiceFault::Freeze)),
+        VerbParser::Custom(actions::parse_freeze),
     ),
     verb(
         "thaw",
@@ -198,14 +203,14 @@ const VERBS: &[Verb] = &[
     ),
     verb(
         "cut",
-        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut storage of NODE... | cut network NETWORK [of NODE | NODE NODE]",
+        "cut NODE NODE | cut NODE to NODE | cut site SITE [SITE] | cut witness | cut storage of NODE... | cut network NETWORK [of NODE | NODE NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, true)),
     ),
     verb(
-        "mend",
-        "mend NODE NODE | mend NODE to NODE | mend site SITE [SITE] | mend all | mend storage [of NODE...] | \
-         mend network NETWORK [of NODE | NODE NODE]",
+        "restore",
+        "restore NODE NODE | restore NODE to NODE | restore site SITE [SITE] | restore all | restore witness | restore storage [of NODE...] | \
+         restore network NETWORK [of NODE | NODE NODE]",
         Section::Anywhere,
         VerbParser::Custom(|tokens, symbols| actions::parse_cut(tokens, symbols, false)),
     ),

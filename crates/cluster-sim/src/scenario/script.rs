@@ -137,6 +137,8 @@ pub enum WitnessMode {
     ByHand,
 }
 
+/// The longest interval of a disk, and the longest delay of a share (reference 07.5).
+pub(crate) const MAX_DEVICE_INTERVAL: Millis = Millis(60_000);
 /// How long a non-owner waits in a scenario with lab timing before trying to lock the file share.
 const LAB_SHARE_DELAY: Millis = Millis(350);
 
@@ -364,7 +366,9 @@ pub enum Fault {
         /// Cut or repaired.
         cut: bool,
     },
-    /// All links and storage paths are repaired. Nothing is started.
+    /// The witness becomes unreachable for every node, or reachable again.
+    Witness { cut: bool },
+    /// All links, storage paths and the witness are restored. Nothing is started.
     Heal,
     /// From now on the local time of these nodes is UTC plus this much.
     TimeZone { utc_offset_minutes: i16, nodes: Vec<String> },
@@ -372,6 +376,8 @@ pub enum Fault {
     OwnWitness { node: String, action: crate::arbitration::Action },
     /// A running resource fails by itself.
     Fail(String),
+    /// A resource fails if it is running, and its Online fails on every node from now on.
+    FailPermanently(String),
     /// A resource that is online crashes its Resource Monitor during a health check.
     Crash(String),
     /// The Resource Monitor that hosts a resource on its owner is killed, while no call is in progress.
@@ -456,12 +462,17 @@ pub enum EntryPointFault {
     Delay(Millis),
 }
 
-/// What happens to the Cluster service of a node.
+/// What happens to a node or to its Cluster service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceFault {
+    /// The machine loses power.
     Kill,
-    /// It is suspended.
+    /// Only the service is killed.
+    KillService,
+    /// The machine is suspended.
     Freeze,
+    /// Only the service is suspended.
+    FreezeService,
     /// It resumes.
     Thaw,
     Start,
@@ -579,7 +590,7 @@ pub enum Condition {
     Witness { on: Option<String> },
     /// A node is in contact with a majority of the votes, or is not.
     Quorum { node: String, has_quorum: bool },
-    /// The time since `begin` for which a group was online nowhere compares like this with `span`.
+    /// A group's downtime since `begin` compares like this with `span`.
     Outage { group: String, ordering: std::cmp::Ordering, span: Millis },
     /// A group has run on both sides of a forced quorum.
     SplitBrain {

@@ -5,11 +5,11 @@ mod commands;
 mod conditions;
 pub(super) mod error;
 mod own_witness;
-pub(crate) mod settled;
 mod sites;
 
 use std::sync::Arc;
 
+use cluster_api::link::LinkQuality;
 use cluster_api::object::Object;
 use cluster_api::registry::{Batch, Value};
 use cluster_api::{Guid, Millis, NodeId, Operation, RequestError, Time, Witness};
@@ -39,8 +39,6 @@ use crate::world::{Observation, Replicas, START, World};
 const MAX_STEPS: u64 = 20_000_000;
 const RESPONSE_TIMEOUT: Millis = Millis(30_000);
 const SETUP_TIMEOUT: Millis = Millis(600_000);
-/// A settled cluster has emitted no notice for this many failure detection times.
-const QUIET_DETECTIONS: u64 = 2;
 const DAY_MS: u64 = 86_400_000;
 /// Quorum devices belong to this group.
 const DEVICE_GROUP: &str = "Cluster Group";
@@ -60,6 +58,8 @@ pub struct SimRunner {
     expected_violations: Vec<String>,
     /// Draws the pauses of the setup; `None` with [`DEFAULT_SEED`].
     phases: Option<Rng>,
+    /// The `link` lines before `begin`. Their packet loss starts at `begin`, so that it cannot disturb the setup.
+    initial_links: Vec<(String, String, LinkQuality)>,
     replies: Vec<(u64, Result<CommandOutput, RequestError>)>,
     writes: u32,
     /// The outcome of the last `write`.
@@ -104,8 +104,12 @@ impl Runner for SimRunner {
         self.shift_phase()?;
         self.world()?.measure_outages();
         self.place_declared_sites()?;
+        for (site, other, quality) in std::mem::take(&mut self.initial_links) {
+            self.world()?.sites.set_quality(&site, &other, quality);
+        }
         let now = self.world()?.now;
         self.transcript.begin(now);
+        self.world()?.record_activity();
         if self.records_history {
             self.world()?.record_history();
         }
@@ -129,7 +133,7 @@ impl Runner for SimRunner {
     fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>, SimError> {
         let command = self.build_command(&operation.request)?;
         let now = self.world()?.now;
-        self.transcript.record_action(now, text);
+        self.record_action(now, text);
         let response = match command {
             Translated::Engine(command) => self.submit(*command, operation.from.as_deref())?,
             Translated::Admin(command) => self.run_command(command)?,
@@ -139,13 +143,14 @@ impl Runner for SimRunner {
         if let Err(error) = &response {
             let now = self.world()?.now;
             self.transcript.record_error(now, error);
+            self.world()?.record_activity();
         }
         Ok(response.map(|_| ()))
     }
 
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<(), SimError> {
         let now = self.world()?.now;
-        self.transcript.record_action(now, text);
+        self.record_action(now, text);
         self.apply_fault(fault)?;
         self.world()?.poll_own_witness();
         self.observe()
@@ -187,7 +192,7 @@ impl Runner for SimRunner {
         let batch =
             Batch::at("").create_key(acknowledged_writes::KEY).set_value(name.as_str(), Value::dword(self.writes));
         let now = self.world()?.now;
-        self.transcript.record_action(now, text);
+        self.record_action(now, text);
         let outcome = match self.submit_tracked(Operation::Registry { batch }.into(), Some(node), Some(name))? {
             Ok(_) => WriteOutcome::Acknowledged,
             Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
@@ -195,6 +200,7 @@ impl Runner for SimRunner {
         };
         let now = self.world()?.now;
         self.transcript.record_response(now, &outcome.to_string());
+        self.world()?.record_activity();
         self.last_write = Some(outcome);
         Ok(())
     }
@@ -231,6 +237,7 @@ impl SimRunner {
     #[must_use]
     pub fn from_copy(mut world: World) -> SimRunner {
         world.measure_outages();
+        world.record_activity();
         let mut runner = SimRunner::default();
         runner.invariants.is_disabled = true;
         runner.transcript.begin(world.now);
@@ -313,8 +320,11 @@ impl SimRunner {
         self.submit(command.into(), None)
     }
 
-    /// Logs an action that has no scenario line.
+    /// Logs an action. The cluster does not count as settled until its effects have had time to show.
     pub fn record_action(&mut self, at: Time, text: &str) {
+        if let Some(world) = &mut self.world {
+            world.record_activity();
+        }
         self.transcript.record_action(at, text);
     }
 
@@ -587,18 +597,6 @@ impl SimRunner {
         }
     }
 
-    fn check_settled(&self, world: &World) -> Result<(), Mismatch> {
-        if let Some(activity) = settled::pending_activity(world) {
-            return Err(Mismatch::InProgress { activity });
-        }
-        let detection = world.newest_state().map_or(Millis(0), |s| s.config.detection_time());
-        let quiet = world.now.since(self.transcript.last_activity_at());
-        if quiet.0 < detection.0 * QUIET_DETECTIONS {
-            return Err(Mismatch::RecentlyActive { quiet });
-        }
-        Ok(())
-    }
-
     /// Once settled with every node connected and quorate, checks the invariants of a settled cluster.
     fn check_settled_invariants(&mut self, condition: &Condition) -> Result<(), SimError> {
         let Some(world) = &self.world else { return Ok(()) };
@@ -616,13 +614,14 @@ impl SimRunner {
     /// # Errors
     /// If there is no such node.
     pub fn find_node(&self, name: &str) -> Result<NodeId, SimError> {
-        let found = self.world.iter().flat_map(|w| w.machines.values()).find(|m| m.name == name);
+        let found =
+            self.world.iter().flat_map(|w| w.machines.values()).find(|m| cluster_api::names::same(&m.name, name));
         found.map(|m| m.id).ok_or_else(|| SimError::NotFound { noun: "machine", name: name.to_owned() })
     }
 
     fn newest_state(&self) -> Result<&ClusterState, SimError> {
         let world = self.world.as_ref().ok_or(SimError::NotFormed)?;
-        settled::quorate_state(world).or_else(|| world.newest_state()).ok_or(SimError::NoNodeRuns)
+        world.quorate_state().or_else(|| world.newest_state()).ok_or(SimError::NoNodeRuns)
     }
 
     pub(super) fn find_group(&self, name: &str) -> Result<Guid, SimError> {

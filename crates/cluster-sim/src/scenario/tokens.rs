@@ -90,7 +90,7 @@ pub(super) struct Tokens {
 }
 
 /// Strips a comment: `#` at the beginning or after whitespace, outside of quotation marks and brackets.
-pub(super) fn strip_comment(line: &str) -> &str {
+pub(crate) fn strip_comment(line: &str) -> &str {
     let (mut quoted, mut in_bracket, mut after_space) = (false, false, true);
     for (index, c) in line.char_indices() {
         match c {
@@ -103,6 +103,11 @@ pub(super) fn strip_comment(line: &str) -> &str {
         after_space = c.is_whitespace();
     }
     line.trim_end()
+}
+
+/// The words of a line, without their quotation marks; `None` if a quotation mark or bracket is not closed.
+pub(crate) fn split_words(line: &str) -> Option<Vec<String>> {
+    Some(Tokens::split(line).ok()?.tokens.into_iter().map(|token| token.text).collect())
 }
 
 impl Tokens {
@@ -357,16 +362,7 @@ impl Tokens {
 /// Reads `500ms`, `2s`, `3min`, `1h`.
 #[must_use]
 pub fn parse_duration(token: &str) -> Option<Millis> {
-    let digits = token.find(|c: char| !c.is_ascii_digit())?;
-    let number: u64 = token[..digits].parse().ok()?;
-    let unit = match &token[digits..] {
-        "ms" => 1,
-        "s" => 1_000,
-        "min" => 60_000,
-        "h" => 3_600_000,
-        _ => return None,
-    };
-    number.checked_mul(unit).map(Millis).filter(|duration| *duration <= MAX_DURATION)
+    Millis::parse(token).filter(|duration| *duration <= MAX_DURATION)
 }
 
 /// Reads `21:58` as minutes since midnight.

@@ -9,9 +9,7 @@ use cluster_engine::{ArbitrationStep, Notice, NoticePosition};
 
 use super::log_entry::{Entry, EntryKind, NoticeEntry};
 use super::split_brain::{SplitBrain, SplitGroups};
-
-/// The losing side of a partition arbitrates for ever. After so many losses in a row, further attempts are no activity.
-const MAX_COUNTED_LOSSES: u32 = 3;
+use crate::world::settle::LastActivity;
 
 /// Collects the log entries. Every [`Runner`](super::Runner) has one.
 #[derive(Clone, Debug, Default)]
@@ -22,9 +20,7 @@ pub struct Transcript {
     recorded: VecSet<(NoticePosition, u32)>,
     split_brain: SplitBrain,
     entries: Vec<Entry>,
-    last_activity_at: Time,
-    /// The arbitrations that were lost since anything else was logged.
-    lost_arbitrations: u32,
+    last_activity: LastActivity,
 }
 
 impl Transcript {
@@ -32,7 +28,7 @@ impl Transcript {
     pub fn begin(&mut self, now: Time) {
         self.started_at = Some(now);
         self.entries.clear();
-        self.last_activity_at = now;
+        self.last_activity.at = now;
     }
 
     /// When `begin` was reached.
@@ -44,7 +40,7 @@ impl Transcript {
     /// The time of the latest entry, apart from arbitrations that keep being lost.
     #[must_use]
     pub fn last_activity_at(&self) -> Time {
-        self.last_activity_at
+        self.last_activity.at
     }
 
     /// How often an event was reported since the start, optionally by or about one node.
@@ -134,15 +130,8 @@ impl Transcript {
     }
 
     fn insert(&mut self, at: Time, kind: EntryKind, reasons: Vec<String>) {
-        use ArbitrationStep::{Challenge, Lost, Needed, Said};
         let step = if let EntryKind::Notice(notice) = &kind { notice.step } else { None };
-        if !matches!(step, Some(Needed | Challenge | Said | Lost)) {
-            self.lost_arbitrations = 0;
-        }
-        if self.lost_arbitrations < MAX_COUNTED_LOSSES {
-            self.last_activity_at = self.last_activity_at.max(at);
-            self.lost_arbitrations += u32::from(step == Some(Lost));
-        }
+        self.last_activity.record(at, step);
         let at_ms = at.since(self.started_at.unwrap_or(at)).0;
         let index = self.entries.partition_point(|entry| entry.at_ms <= at_ms);
         self.entries.insert(index, Entry { at_ms, kind, reasons });

@@ -76,15 +76,15 @@ impl Action {
     /// Applies it to the world. The storm itself handles client requests.
     pub fn apply(&self, world: &mut World) {
         match self {
-            Action::Kill(node) => world.kill(*node),
+            Action::Kill(node) => world.kill_service(*node),
             Action::Start(node) => world.start(*node),
             Action::PreventQuorum(node) => world.start_with_prevent_quorum(*node),
             Action::ForceQuorum(node) => {
-                world.kill(*node);
+                world.kill_service(*node);
                 world.repair_links();
                 world.start_with_force_quorum(*node);
             }
-            Action::Freeze(node) => world.freeze(*node),
+            Action::Freeze(node) => world.freeze_service(*node),
             Action::Thaw(node) => world.thaw(*node),
             Action::Stop(node) => world.stop(*node),
             Action::Backup(node) => world.back_up(*node),
@@ -152,13 +152,13 @@ impl fmt::Display for Action {
             Action::RestoreBackup(node) => write!(f, "node {node} gets its backup back"),
             Action::Cut { a, b, one_way: true } => write!(f, "cut {a} -> {b}"),
             Action::Cut { a, b, one_way: false } => write!(f, "cut {a} - {b}"),
-            Action::Repair { a, b } => write!(f, "mend {a} - {b}"),
+            Action::Repair { a, b } => write!(f, "restore {a} - {b}"),
             Action::CutNetworkLink { a, b, network } => write!(f, "cut {a} - {b} on network {}", network + 1),
             Action::Partition(left, right) => {
                 let names = |side: &[NodeId]| side.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(" ");
                 write!(f, "partition {} | {}", names(left), names(right))
             }
-            Action::RepairLinks => f.write_str("mend everything"),
+            Action::RepairLinks => f.write_str("restore everything"),
             Action::SetBehaviour(resource, behaviour) => write!(f, "{resource} will {behaviour:?}"),
             Action::Fail(resource) => write!(f, "{resource} fails"),
             Action::CrashMonitor(node, monitor) => write!(f, "monitor {monitor:?} of node {node} crashes"),
@@ -166,7 +166,7 @@ impl fmt::Display for Action {
             Action::FailDisk(node, true) => write!(f, "disk of node {node} fails"),
             Action::FailDisk(node, false) => write!(f, "disk of node {node} works"),
             Action::CutStorage(node, true) => write!(f, "cut the storage path of node {node}"),
-            Action::CutStorage(node, false) => write!(f, "mend the storage path of node {node}"),
+            Action::CutStorage(node, false) => write!(f, "restore the storage path of node {node}"),
             Action::LoseReservation(_) => f.write_str("the reservation of the quorum device is broken"),
             Action::SlowDevice(_, ms) => write!(f, "the quorum device takes up to {ms} ms"),
             Action::FullDevice(_, full) => {

@@ -248,7 +248,7 @@ impl Storm {
     /// Kills all services and restarts them in the same millisecond.
     fn restart_all(&mut self, settings: &Settings, rng: &mut Rng) {
         let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
-        ids.iter().for_each(|id| self.world.kill(*id));
+        ids.iter().for_each(|id| self.world.kill_service(*id));
         // The monotonic clock of a running service never jumps.
         if settings.skew {
             for machine in self.world.machines.values_mut() {
@@ -488,7 +488,7 @@ impl Storm {
             // A node started with prevent quorum waits for ever if no cluster forms: restart it normally.
             let engine = self.world.machines.get(id).and_then(|m| m.engine.as_ref());
             if engine.is_some_and(|e| e.config().prevent_quorum) {
-                self.world.kill(*id);
+                self.world.kill_service(*id);
             }
             self.world.start(*id);
         }
@@ -551,7 +551,7 @@ impl Storm {
             return;
         };
         let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
-        ids.iter().for_each(|id| self.world.kill(*id));
+        ids.iter().for_each(|id| self.world.kill_service(*id));
         self.world.start_with_force_quorum(newest);
         ids.iter().for_each(|id| self.world.start_with_prevent_quorum(*id));
     }

@@ -112,22 +112,22 @@ fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> 
     let node_name = |node: &NodeId| format!("n{node}");
     let name = |id: &Guid| names.get(id).cloned();
     Some(match action {
-        Action::Kill(node) => format!("kill {}", node_name(node)),
+        Action::Kill(node) => format!("kill service of {}", node_name(node)),
         Action::Start(node) => format!("start {}", node_name(node)),
         Action::PreventQuorum(node) => format!("prevent {}", node_name(node)),
-        Action::ForceQuorum(node) => format!("kill {0}\nmend all\nforce {0}", node_name(node)),
-        Action::Freeze(node) => format!("freeze {}", node_name(node)),
+        Action::ForceQuorum(node) => format!("kill service of {0}\nrestore all\nforce {0}", node_name(node)),
+        Action::Freeze(node) => format!("freeze service of {}", node_name(node)),
         Action::Thaw(node) => format!("thaw {}", node_name(node)),
         Action::Stop(node) => format!("stop {}", node_name(node)),
         Action::Cut { a, b, one_way: false } => format!("cut {} {}", node_name(a), node_name(b)),
         Action::Cut { a, b, one_way: true } => format!("cut {} to {}", node_name(a), node_name(b)),
-        Action::Repair { a, b } if a != b => format!("mend {} {}", node_name(a), node_name(b)),
+        Action::Repair { a, b } if a != b => format!("restore {} {}", node_name(a), node_name(b)),
         Action::Repair { .. } => return None,
         Action::CutNetworkLink { a, b, network } => {
             format!("cut network \"Cluster Network {}\" {} {}", network + 1, node_name(a), node_name(b))
         }
         Action::Partition(..) => action.to_string(),
-        Action::RepairLinks => "mend all".to_owned(),
+        Action::RepairLinks => "restore all".to_owned(),
         Action::SetBehaviour(id, behaviour) => {
             let name = name(id)?;
             let mut lines = vec![format!("{name} works")];
@@ -158,7 +158,7 @@ fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> 
             lines.join("\n")
         }
         Action::CutStorage(node, true) => format!("cut storage of {}", node_name(node)),
-        Action::CutStorage(node, false) => format!("mend storage of {}", node_name(node)),
+        Action::CutStorage(node, false) => format!("restore storage of {}", node_name(node)),
         // A resource that does not run cannot fail, and a request may be refused: in a storm neither matters.
         Action::Fail(id) => format!("# fail {}", name(id)?),
         Action::Client(node, command) => return request_line(node, command, names),

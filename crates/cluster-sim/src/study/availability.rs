@@ -18,13 +18,11 @@ use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
 use crate::rng::Rng;
 use crate::scenario::log_entry::format_seconds;
 use crate::scenario::{self, Failure};
-use crate::sweep::{self, Source, SweepError};
+use crate::sweep::{Source, SweepError};
 use crate::world::World;
 
 /// A run begins with everything up, which is not typical. It is measured after this many times the longest time to repair.
 const WARM_UP_REPAIRS: u64 = 4;
-/// The rest of the time until the next failure is skipped when nothing has changed for this many failure detection times.
-const QUIET_DETECTIONS: u64 = 2;
 const POLLS_PER_DETECTION: u64 = 4;
 /// A trial ends after about this many steps of the engines.
 const TRIAL_STEPS: u64 = 100_000;
@@ -45,7 +43,7 @@ pub struct Rate {
 pub struct Plan {
     /// The measured time.
     pub duration: Millis,
-    /// Of each node's service.
+    /// Of each node.
     pub node: Rate,
     /// Of each link between two nodes.
     pub link: Rate,
@@ -186,7 +184,7 @@ impl RandomFailures {
             .collect();
         let result = world.execute(Operation::SetProperties { object: Object::Cluster, values });
         result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
-        sweep::settle(&mut world);
+        let _ = world.settle();
         world.measure_outages();
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
         let nodes: Vec<NodeId> = state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| n.id).collect();
@@ -239,17 +237,12 @@ impl Run {
         if !self.instant.has_quorum {
             self.instant_outage_ms += span_ms;
         }
-        let fingerprint = |world: &World| (world.running_version, world.newest_state().map(|state| state.applied));
         let poll_interval = Millis((self.detection_time.0 / POLLS_PER_DETECTION).max(1));
         let end = self.world.now + Millis(span_ms);
-        let mut last = (self.world.now, fingerprint(&self.world));
         while self.world.now < end {
             self.world.run_until(end.min(self.world.now + poll_interval), |_| {});
             self.world.take_observations();
-            let current = fingerprint(&self.world);
-            if current != last.1 || !self.can_skip() {
-                last = (self.world.now, current);
-            } else if self.world.now.since(last.0).0 >= self.detection_time.0 * QUIET_DETECTIONS {
+            if self.can_skip() {
                 return self.world.extrapolate_outages(end.since(self.world.now));
             }
         }
@@ -264,7 +257,7 @@ impl Run {
         self.skips_quiet_time
             && !has_failed_resource
             && !self.components.iter().any(is_retried)
-            && scenario::pending_activity(&self.world).is_none()
+            && self.world.pending().is_none()
     }
 
     fn toggle(&mut self, index: usize) {
@@ -287,6 +280,7 @@ impl Run {
             ComponentKind::Link(a, b) => self.world.cut(a, b, is_down),
             ComponentKind::Storage => self.world.devices.values_mut().for_each(|device| device.is_broken = is_down),
         }
+        self.world.record_activity();
         if let Some(unit) = unit {
             self.instant = self.instant.after(&self.votes, unit);
         }

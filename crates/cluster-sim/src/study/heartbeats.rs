@@ -19,10 +19,11 @@ use cluster_engine::state::{NodeState, properties};
 use serde::{Deserialize, Serialize};
 
 use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
+use crate::forecast::quote_name;
 use crate::rng::Rng;
 use crate::scenario::Failure;
 use crate::scenario::script::DEFAULT_SEED;
-use crate::sweep::{self, Fault, Source, SweepError};
+use crate::sweep::{Case, Source, SweepError};
 use crate::validation::layout_of;
 use crate::world::World;
 use crate::world::outages::Outages;
@@ -242,11 +243,9 @@ impl LossAndDropout {
     fn try_run(&self, seed: u64) -> Result<Row, SweepError> {
         let design = &self.shared.1;
         let mut rng = Rng::new(seed).fork();
-        let fault = match design.subject_ids().first().filter(|_| !design.are_subjects_sites) {
-            Some(node) => Fault::Kill(*node, design.subject.clone()),
-            None => Fault::KillSite(design.subject.clone()),
-        };
-        let groups = sweep::run_case(self.world(seed, &mut rng)?, &[&fault], false).outages;
+        let verb = if design.are_subjects_sites { "kill site" } else { "kill" };
+        let fault = format!("{verb} {}", quote_name(&design.subject));
+        let groups = Case::run(self.world(seed, &mut rng)?, &[fault], false)?.outages;
         let mut world = self.world(seed, &mut rng)?;
         let (survived_ms, mean_ms) = (design.survived_ms(&world), design.mean_dropout_s * 1_000.0);
         let is_removed = design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
@@ -263,16 +262,14 @@ impl LossAndDropout {
         if let Some(witness) = witness.filter(|_| self.moves_witness) {
             world.sites.place_device(SEPARATE_SITE, witness);
         }
-        let is_changed = self.value != design.current;
-        if is_changed {
+        if self.value != design.current {
             let values = vec![(design.property.clone(), Some(Value::dword(self.value)))];
             let result = world.execute(Operation::SetProperties { object: Object::Cluster, values });
             result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
+            let _ = world.settle();
         }
         let heartbeats = world.newest_state().ok_or(SweepError::NoNodeUp)?.config.heartbeats();
-        // Leases of the former length have to end.
-        let wait_ms = if is_changed { 2 * design.detection_ms.max(heartbeats.detection_time().0) } else { 0 };
-        pass(&mut world, Millis(wait_ms + rng.between(0, heartbeats.delay.0)));
+        pass(&mut world, Millis(rng.between(0, heartbeats.delay.0)));
         Ok(world)
     }
 }

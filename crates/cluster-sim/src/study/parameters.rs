@@ -1,18 +1,19 @@
-//! The parameters of a study, and how their values get into the text of a scenario.
+//! The parameters of a study, and how their values get into a scenario.
 
 use std::str::FromStr;
 
+use cluster_api::Witness;
+use cluster_api::link::LinkQuality;
 use cluster_api::names::same;
 use cluster_api::rpc::Kind;
 use cluster_engine::state::properties;
 
 use super::{MAX_POINTS, Setting, StudyError};
-use crate::scenario::script::Script;
+use crate::scenario::script::{
+    Action, AdminRequest, Fault, MAX_DEVICE_INTERVAL, Request, Script, Setup, SiteFault, Step, StepKind,
+};
 use crate::scenario::{self, golden};
 
-/// The options of setup lines that can be varied, each with the verb of its line, in the order in which they stand there.
-const OPTIONS: [(&str, &str); 5] =
-    [("latency", "link"), ("jitter", "link"), ("loss", "link"), ("delay", "share"), ("interval", "disk")];
 /// The values of a range are rounded to one part in this many.
 const RANGE_PRECISION: f64 = 1e6;
 
@@ -96,93 +97,98 @@ pub(super) fn combinations(parameters: &[Parameter]) -> Result<Vec<Vec<Setting>>
     Ok(points)
 }
 
-/// The scenario with these values. Properties are set just before `begin`. Links change just after it, because a cluster
-/// cannot be set up over a link that loses most messages.
+/// The scenario with these values. Properties and links are set just before `begin`.
 pub(super) fn apply(text: &str, settings: &[Setting]) -> Result<Script, StudyError> {
-    let mut text = golden::split(text).0.to_owned();
+    let lines: Vec<&str> = golden::split(text).0.lines().map(scenario::strip_comment).collect();
+    let mut text = lines.join("\n");
     let mut others = Vec::new();
     for setting in settings {
         let placeholder = format!("${{{}}}", setting.name);
-        match text.contains(&placeholder) {
-            true => text = text.replace(&placeholder, &setting.value),
-            false => others.push(setting),
+        if text.contains(&placeholder) {
+            text = text.replace(&placeholder, &setting.value);
+        } else {
+            others.push(setting);
         }
     }
-    let lines: Vec<&str> = text.lines().collect();
-    let is_begin = |line: &&str| words(line).first().is_some_and(|verb| same(verb, "begin"));
-    let begin = lines.iter().position(is_begin).unwrap_or(lines.len());
-    let mut setup: Vec<String> = lines[..begin].iter().map(|line| (*line).to_owned()).collect();
-    let mut links = Vec::new();
-    others.into_iter().try_for_each(|setting| apply_setting(&mut setup, &mut links, setting))?;
-    // Each line with its number in the file, if it has one.
-    let mut numbered: Vec<(Option<usize>, &str)> =
-        (1..).zip(&setup).map(|(number, line)| ((number <= begin).then_some(number), line.as_str())).collect();
-    let mut rest = (1..).zip(&lines).skip(begin).map(|(number, line)| (Some(number), *line));
-    numbered.extend(rest.next());
-    numbered.extend(links.iter().map(|line| (None, line.as_str())));
-    numbered.extend(rest);
-    let script: Vec<&str> = numbered.iter().map(|(_, line)| *line).collect();
-    scenario::parse(&script.join("\n")).map_err(|failures| {
-        let messages = failures.into_iter().map(|failure| match numbered.get(failure.line - 1) {
-            Some((Some(number), _)) => format!("line {number}: {}", failure.text),
-            Some((None, line)) => format!("{line}: {}", failure.text),
-            None => failure.text,
-        });
-        StudyError::Scenario { settings: settings.to_vec(), message: messages.collect::<Vec<_>>().join("; ") }
+    let mut script = scenario::parse(&text).map_err(|failures| {
+        let messages: Vec<String> =
+            failures.iter().map(|failure| format!("line {}: {}", failure.line, failure.text)).collect();
+        StudyError::Scenario { settings: settings.to_vec(), message: messages.join("; ") }
+    })?;
+    for setting in others {
+        let begin = script.steps.iter().position(|step| step.kind == StepKind::Begin).expect("the parser requires it");
+        if let Some(action) = apply_setting(&mut script.steps[..begin], setting)? {
+            let step =
+                Step { line: script.steps[begin].line, text: setting.name.clone(), kind: StepKind::Action(action) };
+            script.steps.insert(begin, step);
+        }
+    }
+    Ok(script)
+}
+
+/// Changes a step of the setup, or returns an action to append to it.
+fn apply_setting(setup: &mut [Step], setting: &Setting) -> Result<Option<Action>, StudyError> {
+    let Setting { name, value } = setting;
+    let unknown = || StudyError::UnknownParameter(name.clone());
+    let missing = |line: String| StudyError::NoSuchLine { parameter: name.clone(), line };
+    let invalid = |message: String| StudyError::Scenario { settings: vec![setting.clone()], message };
+    let words = scenario::split_words(name).ok_or_else(unknown)?;
+    let (first, rest) = words.split_first().ok_or_else(unknown)?;
+    let set_property = |target| {
+        let request = Request::Set { target, private: false, values: vec![(first.clone(), value.clone())] };
+        Ok(Some(Action::Operation(AdminRequest { request, from: None })))
+    };
+    match (first.to_ascii_lowercase().as_str(), rest) {
+        (_, []) if properties::find(Kind::Cluster, first).is_some() => set_property(None),
+        (_, [of, object @ ..]) if of == "of" && !object.is_empty() => set_property(Some(object.join(" "))),
+        (option @ ("latency" | "jitter" | "loss"), [site, other]) => {
+            let site = find_site(setup, site).ok_or_else(|| missing(format!("site {site}")))?;
+            let other = find_site(setup, other).ok_or_else(|| missing(format!("site {other}")))?;
+            // Of two values for one option, the later one counts.
+            let options = format!("{} {option} {value}", link_quality(setup, &site, &other));
+            let quality = options.parse::<LinkQuality>().map_err(|error| invalid(error.to_string()))?;
+            Ok(Some(Action::Fault(Fault::Site { site, fault: SiteFault::Distance { other, quality } })))
+        }
+        (option @ ("delay" | "interval"), [device]) => {
+            let (verb, wanted_kind) =
+                if option == "delay" { ("share", Witness::FileShare) } else { ("disk", Witness::Disk) };
+            let span = scenario::parse_duration(value).filter(|span| (1..=MAX_DEVICE_INTERVAL.0).contains(&span.0));
+            let span =
+                span.ok_or_else(|| invalid(format!("write a time from 1ms to {}s", MAX_DEVICE_INTERVAL.0 / 1_000)))?;
+            for step in setup {
+                if let StepKind::Setup(Setup::Device { name, kind, interval, .. }) = &mut step.kind
+                    && same(name, device)
+                    && *kind == wanted_kind
+                {
+                    *interval = Some(span);
+                    return Ok(None);
+                }
+            }
+            Err(missing(format!("{verb} {device}")))
+        }
+        _ => Err(unknown()),
+    }
+}
+
+/// The name of a site as the setup spells it.
+fn find_site(setup: &[Step], name: &str) -> Option<String> {
+    setup.iter().find_map(|step| {
+        let StepKind::Setup(Setup::Site { name: site, .. } | Setup::DeviceSite { site, .. }) = &step.kind else {
+            return None;
+        };
+        same(site, name).then(|| site.clone())
     })
 }
 
-fn apply_setting(setup: &mut Vec<String>, links: &mut Vec<String>, setting: &Setting) -> Result<(), StudyError> {
-    let Setting { name, value } = setting;
-    let name_words = words(name);
-    let option = name_words.first().and_then(|first| OPTIONS.iter().position(|(option, _)| same(option, first)));
-    match (name_words.as_slice(), option) {
-        ([property], _) if properties::find(Kind::Cluster, property).is_some() => {
-            setup.push(format!("set {property} \"{value}\""));
+/// The quality of the link between two sites at the end of the setup.
+fn link_quality(setup: &[Step], a: &str, b: &str) -> LinkQuality {
+    for step in setup.iter().rev() {
+        if let StepKind::Action(Action::Fault(Fault::Site { site, fault: SiteFault::Distance { other, quality } })) =
+            &step.kind
+            && (site == a && other == b || site == b && other == a)
+        {
+            return *quality;
         }
-        ([property, "of", object @ ..], _) if !object.is_empty() => {
-            setup.push(format!("set {property} \"{value}\" of \"{}\"", object.join(" ").trim_matches('"')));
-        }
-        ([_, subject @ ..], Some(option)) if !subject.is_empty() => {
-            let verb = OPTIONS[option].1;
-            let line = format!("{verb} {}", subject.join(" "));
-            let find = |lines: &[String]| lines.iter().rposition(|candidate| is_about(candidate, verb, subject));
-            let target = match (find(setup), find(links)) {
-                (_, Some(index)) => &mut links[index],
-                (index, None) if verb == "link" => {
-                    links.push(index.map_or(line, |index| setup[index].clone()));
-                    links.last_mut().expect("one was just added")
-                }
-                (Some(index), None) => &mut setup[index],
-                (None, None) => return Err(StudyError::NoSuchLine { parameter: name.clone(), line }),
-            };
-            *target = with_option(target, 1 + subject.len(), option, value);
-        }
-        _unknown => return Err(StudyError::UnknownParameter(name.clone())),
     }
-    Ok(())
-}
-
-/// Whether a line begins with this verb and these names, in either order.
-fn is_about(line: &str, verb: &str, subject: &[&str]) -> bool {
-    let words = words(line);
-    let Some([first, names @ ..]) = words.get(..=subject.len()) else { return false };
-    let is_same = |(a, b): (&&str, &&str)| same(a, b);
-    same(first, verb) && (names.iter().zip(subject).all(is_same) || names.iter().rev().zip(subject).all(is_same))
-}
-
-/// The line with this value for the option at an index of [`OPTIONS`]. Its options follow its first `skip` words.
-fn with_option(line: &str, skip: usize, option: usize, value: &str) -> String {
-    let mut words = words(line);
-    let is_here_or_later = |word: &&str| OPTIONS[option..].iter().any(|(keyword, _)| same(keyword, word));
-    let at = words[skip..].iter().position(is_here_or_later).map_or(words.len(), |index| skip + index);
-    let is_present = words.get(at).is_some_and(|word| same(word, OPTIONS[option].0));
-    let end = if is_present { words.len().min(at + 2) } else { at };
-    words.splice(at..end, [OPTIONS[option].0, value]);
-    words.join(" ")
-}
-
-/// The words of a line before its comment.
-fn words(line: &str) -> Vec<&str> {
-    line.split_whitespace().take_while(|word| !word.starts_with('#')).collect()
+    LinkQuality::default()
 }

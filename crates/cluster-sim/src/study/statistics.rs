@@ -1,8 +1,8 @@
 //! Estimates with 95 % confidence intervals.
 //!
 //! Runs are independent of each other, but the moments within a run are not. So intervals come from the spread between runs.
-//! That spread says nothing about events too rare to have occurred, so for shares and rates the interval is never narrower
-//! than the number of events allows.
+//! That spread says nothing about events too rare to have occurred, so runs that all agree give no interval, and that of a
+//! rate is never narrower than the number of events allows.
 
 use serde::Serialize;
 
@@ -19,28 +19,35 @@ pub struct Estimate {
     pub interval: Option<(f64, f64)>,
 }
 
+impl Estimate {
+    /// Applies a monotonic function to the value and to both ends of the interval.
+    #[must_use]
+    pub fn map(self, function: impl Fn(f64) -> f64) -> Estimate {
+        let ends = self.interval.map(|(low, high)| (function(low), function(high)));
+        Estimate { value: function(self.value), interval: ends.map(|(a, b)| (a.min(b), a.max(b))) }
+    }
+}
+
 /// The mean of values that cannot be negative.
 #[must_use]
 pub fn mean(values: &[f64]) -> Estimate {
-    ratio(&values.iter().map(|value| (*value, 1.0)).collect::<Vec<_>>())
+    let runs: Vec<(f64, f64)> = values.iter().map(|value| (*value, 1.0)).collect();
+    ratio(&runs).map(|value| value.max(0.0))
 }
 
-/// A share of the time. Each run gives (time counted, duration); `transitions` is how often in all of them the state could
-/// change. The interval includes Wilson's for that many samples.
+/// A share of the time, of which the part `known` has been calculated. Each run gives (time beyond that part, duration).
+///
+/// Estimating only the rest (the method of control variates) leaves the spread of the known part out of the interval.
 #[must_use]
-pub fn share(runs: &[(f64, f64)], transitions: u64) -> Estimate {
-    let estimate = ratio(runs);
-    let (p, n) = (estimate.value, transitions.max(1) as f64);
-    let (centre, radius) = (p + Z * Z / (2.0 * n), Z * (p * (1.0 - p) / n + Z * Z / (4.0 * n * n)).sqrt());
-    let scale = 1.0 + Z * Z / n;
-    let (low, high) = widen(estimate, (centre - radius) / scale, (centre + radius) / scale);
-    Estimate { value: p, interval: Some((low.max(0.0), high.min(1.0))) }
+pub fn share(known: f64, runs: &[(f64, f64)]) -> Estimate {
+    ratio(runs).map(|rest| (known + rest).clamp(0.0, 1.0))
 }
 
 /// Events per unit of time. Each run gives (events, duration). The interval includes the score interval of a Poisson count.
 #[must_use]
 pub fn rate(runs: &[(f64, f64)]) -> Estimate {
-    let (estimate, (count, time)) = (ratio(runs), sums(runs));
+    let estimate = ratio(runs).map(|rate| rate.max(0.0));
+    let (count, time) = sums(runs);
     let (centre, radius) = (count + Z * Z / 2.0, Z * (count + Z * Z / 4.0).sqrt());
     let interval = (time > 0.0).then(|| widen(estimate, (centre - radius).max(0.0) / time, (centre + radius) / time));
     Estimate { interval, ..estimate }
@@ -65,10 +72,11 @@ fn ratio(runs: &[(f64, f64)]) -> Estimate {
         return Estimate::default();
     }
     let (value, n) = (numerator / denominator, runs.len() as f64);
-    let interval = (runs.len() > 1).then(|| {
+    let has_spread = runs.iter().any(|run| *run != runs[0]);
+    let interval = has_spread.then(|| {
         let squares: f64 = runs.iter().map(|(x, y)| (x - value * y).powi(2)).sum();
         let radius = student_t(runs.len() - 1) * (squares * n / (n - 1.0)).sqrt() / denominator;
-        ((value - radius).max(0.0), value + radius)
+        (value - radius, value + radius)
     });
     Estimate { value, interval }
 }

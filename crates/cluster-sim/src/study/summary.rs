@@ -7,6 +7,7 @@ use super::statistics::{self, Estimate};
 use super::{GroupResult, Row, Setting};
 
 const DAY_MS: f64 = 86_400_000.0;
+pub(crate) const MINUTES_PER_YEAR: f64 = 365.0 * 24.0 * 60.0;
 
 /// The results of a study, or of the part of it that was run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -46,13 +47,15 @@ pub struct GroupSummary {
     pub name: String,
     pub mean_s: Estimate,
     pub median_s: f64,
-    pub p99_s: f64,
+    pub max_s: f64,
     /// 95 % of the runs lie between these.
     pub range_s: (f64, f64),
     /// The number of runs that ended during an outage.
     pub down_at_end_runs: u64,
-    /// With random failures: the share of the time for which it was online, from 0 to 1.
+    /// With random failures: the share of the time for which it is available in the long run, from 0 to 1.
     pub availability: Option<Estimate>,
+    /// The same as downtime.
+    pub downtime_minutes_per_year: Option<Estimate>,
 }
 
 impl Summary {
@@ -108,17 +111,30 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
     let mut outages_s: Vec<f64> = results.iter().map(|(_, group)| group.outage_ms as f64 / 1_000.0).collect();
     outages_s.sort_by(f64::total_cmp);
     let percentile = |share: f64| statistics::percentile(&outages_s, share);
-    let uptimes: Vec<(f64, f64)> = (results.iter())
-        .map(|(row, group)| (row.duration_ms.saturating_sub(group.outage_ms) as f64, row.duration_ms as f64))
-        .collect();
-    let transitions: Option<u64> = results.iter().map(|(row, _)| row.transitions).sum();
+    let unavailability = unavailability(results);
     GroupSummary {
         name: name.to_owned(),
         mean_s: statistics::mean(&outages_s),
         median_s: percentile(0.5),
-        p99_s: percentile(0.99),
+        max_s: percentile(1.0),
         range_s: (percentile(0.025), percentile(0.975)),
         down_at_end_runs: results.iter().filter(|(_, group)| group.down_at_end).count() as u64,
-        availability: transitions.map(|transitions| statistics::share(&uptimes, transitions)),
+        availability: unavailability.map(|estimate| estimate.map(|share| 1.0 - share)),
+        downtime_minutes_per_year: unavailability.map(|estimate| estimate.map(|share| share * MINUTES_PER_YEAR)),
     }
+}
+
+/// The long-run share of the time in which a group is unavailable; `None` unless failures came at random.
+///
+/// Where the Markov chain gives the time without quorum, the runs only estimate what failovers add to it. The result then
+/// includes double failures that are too rare to have occurred in any run.
+fn unavailability(results: &[(&Row, &GroupResult)]) -> Option<Estimate> {
+    let exact = results.first()?.0.exact_availability;
+    let mut runs = Vec::new();
+    for (row, group) in results {
+        row.transitions?;
+        let calculated_ms = if exact.is_some() { row.instant_outage_ms? } else { 0 };
+        runs.push((group.outage_ms as f64 - calculated_ms as f64, row.duration_ms as f64));
+    }
+    Some(statistics::share(exact.map_or(0.0, |availability| 1.0 - availability), &runs))
 }

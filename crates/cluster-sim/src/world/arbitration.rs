@@ -12,8 +12,8 @@ use cluster_api::reservation::{Challenge, ChallengeStep, Contender, DefenceTimer
 use cluster_api::{Guid, Level, Millis, NodeId, Witness};
 use cluster_engine::{ArbitrationStep, Component, Event, Notice, Subject};
 
+use super::World;
 use super::events::SimEvent;
-use super::{Observation, World};
 use crate::arbitration::sequence::{EventKind, TAKES_RESERVATION};
 use crate::machine::StatusReport;
 use crate::quorum_device::{ArbitrationTiming, Device};
@@ -139,7 +139,7 @@ impl World {
         let name = self.state_of(node).map_or_else(|| resource.to_string(), |s| s.resource_name(resource));
         let line = Notice::new(machine.clock(self.now), Level::Information, Component::Res, format!("{name}: {text}"));
         let notice = Notice { subject: Some(Subject::Resource(name)), step: Some(ArbitrationStep::Said), ..line };
-        self.observations.push(Observation::Notice { node, notice: notice.into() });
+        self.emit_notice(node, notice.into());
     }
 
     fn start_arbitration(&mut self, node: NodeId, resource: Guid, monitor: MonitorKey, requester: Requester) {

@@ -133,7 +133,7 @@ impl World {
             Effect::Notice(notice) => {
                 assert!(notice.is_well_formed(), "{notice:?}");
                 self.count_false_removal(&notice);
-                self.observations.push(Observation::Notice { node: id, notice });
+                self.emit_notice(id, notice);
             }
             Effect::Updated(_) if self.shares_state() => {}
             Effect::Updated(update) => {

@@ -119,6 +119,11 @@ impl World {
     #[expect(clippy::too_many_lines, reason = "one arm for each event")]
     pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
         match sim_event {
+            SimEvent::HealthCheck { node, .. } | SimEvent::Arbitration { node, .. } | SimEvent::Defend { node, .. }
+                if self.machines.get(&node).is_some_and(|machine| machine.is_suspended) =>
+            {
+                self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
+            }
             SimEvent::Message { from, to, message } => {
                 if self.can_deliver(from, to, message.network) && self.is_responsive(to) {
                     self.record_heartbeat(from, to, &message);

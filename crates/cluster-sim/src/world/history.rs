@@ -1,7 +1,6 @@
 //! Records the history of a world as a lab records that of its nodes: from what each engine knows, and the injected faults.
 //!
-//! Unlike a lab, the simulator kills and freezes only the service of a node. So it also tells when the resources of such a
-//! node stop, which their engine cannot.
+//! When only the service of a node is killed or frozen, this also records when its resources stop, which the engine cannot.
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
@@ -55,6 +54,7 @@ impl World {
             recorder.add_process(self, machine, Process::Running);
             recorder.observe_node(self.now, machine, &[]);
             let process = match &machine.engine {
+                Some(_) if machine.is_suspended => Process::Frozen,
                 Some(_) if machine.frozen => Process::ServiceFrozen,
                 Some(_) => continue,
                 None if machine.stopped || machine.rejoining.is_some() => Process::Stopped,
@@ -131,13 +131,7 @@ impl HistoryRecorder {
     fn add_process(&mut self, world: &World, machine: &Machine, process: Process) {
         let node = machine.name.clone();
         let has_failed = self.services.get(&node).is_some_and(|service| service.has_failed);
-        let state = match process {
-            Process::Stopped if has_failed => Process::Crashed,
-            // The copy of a cluster shows what a lab would do, which kills and freezes a node whole.
-            Process::ServiceKilled if world.is_resumed => Process::Killed,
-            Process::ServiceFrozen if world.is_resumed => Process::Frozen,
-            other => other,
-        };
+        let state = if process == Process::Stopped && has_failed { Process::Crashed } else { process };
         if matches!(state, Process::Running | Process::Frozen) {
             self.orphans.remove(&node);
         } else if let Some(service) = self.services.get(&node) {

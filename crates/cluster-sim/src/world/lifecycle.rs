@@ -128,13 +128,22 @@ impl World {
         self.step(id, Event::Clock { wall_time: wall_clock });
     }
 
+    /// Cuts a machine's power: its service, monitors and resources stop at once.
+    pub fn kill(&mut self, id: NodeId) {
+        self.end_abruptly(id, Process::Killed);
+        if let Some(machine) = self.machines.get_mut(&id) {
+            machine.end_resources();
+        }
+        self.running_version += 1;
+    }
+
     /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at the latest. Resources
     /// with a ResiliencyPeriod keep running until it is over.
-    pub fn kill(&mut self, id: NodeId) {
+    pub fn kill_service(&mut self, id: NodeId) {
         self.end_abruptly(id, Process::ServiceKilled);
     }
 
-    /// Like [`World::kill`]; `end` is what the history says of it.
+    /// Like [`World::kill_service`]; `end` is what the history says of it.
     pub(super) fn end_abruptly(&mut self, id: NodeId, end: Process) {
         self.notify_observer(ObservationPoint::ChangeOfService);
         let linger = self.rng.between(0, 50);
@@ -156,24 +165,39 @@ impl World {
         self.record_process(id, end);
     }
 
-    /// SIGSTOP of the service: its resources keep running until the monitors' lease ends.
+    /// Suspends a machine's service, monitors and resources. Its watchdog still fences them when the lease expires.
     pub fn freeze(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_some()) else { return };
+        machine.is_suspended = true;
+        self.running_version += 1;
+        if machine.frozen {
+            self.record_process(id, Process::Frozen);
+        } else {
+            self.freeze_service(id);
+        }
+    }
+
+    /// SIGSTOP of the service: its resources keep running until the monitors' lease ends.
+    pub fn freeze_service(&mut self, id: NodeId) {
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.is_responsive()) else { return };
         machine.frozen = true;
+        let process = if machine.is_suspended { Process::Frozen } else { Process::ServiceFrozen };
         let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
         let incarnation = machine.incarnation;
         let ends = machine.isolation_deadlines().map(|(_, end)| end).chain(lease);
         let end = ends.min().unwrap_or(self.now).max(self.now);
         self.schedule(end, SimEvent::CheckOrphans { node: id, incarnation });
-        self.record_process(id, Process::ServiceFrozen);
+        self.record_process(id, process);
     }
 
-    /// Resumes a frozen service, like SIGCONT.
+    /// Resumes a frozen service or machine, like SIGCONT.
     pub fn thaw(&mut self, id: NodeId) {
         self.notify_observer(ObservationPoint::ChangeOfService);
         let now = self.now;
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.frozen) else { return };
         machine.frozen = false;
+        machine.is_suspended = false;
+        self.running_version += 1;
         machine.thawed_at = now;
         self.record_faults();
         self.record_process(id, Process::Running);
@@ -236,7 +260,7 @@ impl World {
             return;
         }
         let is_detectable = backup_voter == voter && self.machines.values().all(|m| m.id == id || detects_rollback(m));
-        self.kill(id);
+        self.kill_service(id);
         let Some(machine) = self.machines.get_mut(&id) else { return };
         machine.restore_count += 1;
         if is_detectable {

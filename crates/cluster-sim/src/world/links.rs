@@ -44,6 +44,7 @@ impl World {
         } else {
             self.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
         }
+        self.running_version += 1;
         if self.unplugged.len() != count && self.machines.get(&node).is_some_and(Machine::is_responsive) {
             self.step(node, self.media_sense(node));
         }
@@ -69,6 +70,14 @@ impl World {
     pub(super) fn media_sense(&self, node: NodeId) -> Event {
         let own = self.unplugged.iter().filter(|(other, _)| *other == node);
         Event::MediaSense { disconnected: own.map(|(_, network)| *network).collect() }
+    }
+
+    /// Whether a machine's cables are pulled on all networks that clients use.
+    #[must_use]
+    pub fn is_cut_off_from_clients(&self, node: NodeId) -> bool {
+        let is_pulled = |network| self.unplugged.contains(&(node, network));
+        !self.unplugged.is_empty()
+            && self.newest_state().is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
     }
 
     /// Whether all cables of a machine are pulled.

@@ -13,7 +13,6 @@ use cluster_view::trace::{EntryPointFault, FaultKind};
 use super::World;
 use crate::machine::Behaviour;
 use crate::quorum_device::Device;
-use crate::sweep;
 
 /// The built-in types that reserve a device before they are online.
 const DEVICE_TYPES: [(&str, Witness); 3] = [
@@ -38,7 +37,8 @@ impl World {
             }
             ConditionSource::Nodes | ConditionSource::Lab => World::resume(seed, state, conditions),
         };
-        sweep::settle(&mut world);
+        // A cluster that keeps changing is copied as it is at the time limit.
+        let _ = world.settle();
         if let Some(leader) = conditions.leader.as_deref().and_then(|name| state.find_node(name)) {
             world.elect(leader.id);
         }

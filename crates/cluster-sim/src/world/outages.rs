@@ -1,11 +1,12 @@
-//! The outage of a group: the time for which it was online nowhere. Scenarios, sweeps and studies all use this measure.
+//! Downtime: the time in which a client could not use a group. Scenarios, forecasts, validation and studies all use this measure.
 //!
-//! It is taken from what runs on the machines, not from the cluster's state, which goes on showing a dead node's groups as
-//! online until that node is missed. A group is online on a machine while its top-level resources are. Those that were
-//! offline beside an online one when the measurement began do not count.
+//! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a dead node's groups as
+//! online until that node is missed. A group is available while its top-level resources are online and not stopping, on a
+//! machine that is not frozen and has a client network. Top-level resources that were offline beside an online one when the
+//! measurement began do not count.
 
 use clusreg::VecSet;
-use cluster_api::{Guid, Millis, NodeId, Time};
+use cluster_api::{Guid, Millis, Time};
 use cluster_engine::state::{ClusterState, Group};
 use cluster_engine::{Change, Notice, NoticePosition, Subject};
 use serde::Serialize;
@@ -21,7 +22,7 @@ pub struct Outages {
     pub duration_ms: u64,
     /// How often the cluster removed a node from its membership although the node's service was running.
     pub false_removals: u64,
-    /// The groups that have resources, by name, without the core groups.
+    /// The groups that have resources, by name.
     pub groups: Vec<GroupOutage>,
 }
 
@@ -36,19 +37,14 @@ pub struct GroupOutage {
     pub longest_ms: u64,
     /// The number of its outages.
     pub count: u64,
-    /// It is online nowhere now, so its last outage has not ended.
+    /// It is unavailable now, so its last outage has not ended.
     pub is_down: bool,
     /// For how long it ran on two machines at once, as it can after a forced quorum.
     pub two_owners_ms: u64,
-}
-
-/// A group as [`World::measure_client_outages`] finds it.
-pub(crate) struct ClientOutage {
-    pub(crate) outage: GroupOutage,
-    /// From the beginning of the measurement until its first outage.
-    pub(crate) first_down_ms: Option<u64>,
-    /// The node on which it is online now.
-    pub(crate) node: Option<String>,
+    /// The time from the start of the measurement to its first outage.
+    pub first_down_ms: Option<u64>,
+    /// The node on which it is available now.
+    pub node: Option<String>,
 }
 
 /// A measurement in progress.
@@ -70,11 +66,7 @@ pub(super) struct OutageMeter {
 struct MeasuredGroup {
     /// The resources that must be online. Never empty.
     resources: Vec<Guid>,
-    /// It does not count as online on a machine whose service is dead or frozen.
-    needs_service: bool,
     has_two_owners: bool,
-    online_on: Option<NodeId>,
-    first_down_ms: Option<u64>,
     /// The length of the outage in progress.
     current_ms: u64,
     outage: GroupOutage,
@@ -83,32 +75,8 @@ struct MeasuredGroup {
 impl World {
     /// Starts to measure outages, from zero, for the groups that the cluster has now.
     pub fn measure_outages(&mut self) {
-        self.start_outage_meter(false);
-    }
-
-    /// Like [`World::measure_outages`], as the clients of a lab see it: with the core groups, and a node that is killed or
-    /// frozen serves nobody from that moment.
-    pub(crate) fn measure_client_outages(&mut self) {
-        self.start_outage_meter(true);
-    }
-
-    /// The groups of the measurement, by name.
-    pub(crate) fn client_outages(&self) -> Vec<ClientOutage> {
-        let Some(mut meter) = self.outage_meter.clone() else { return Vec::new() };
-        meter.update(self);
-        let view = |group: MeasuredGroup| ClientOutage {
-            node: group.online_on.and_then(|id| self.machines.get(&id)).map(|machine| machine.name.clone()),
-            first_down_ms: group.first_down_ms,
-            outage: group.outage,
-        };
-        meter.groups.into_iter().map(view).collect()
-    }
-
-    fn start_outage_meter(&mut self, for_clients: bool) {
         let mut groups: Vec<MeasuredGroup> = self.newest_state().map_or_else(Vec::new, |state| {
-            let is_measured = |group: &&Group| for_clients || !CORE_GROUPS.contains(&group.config.name.as_str());
-            let measured = state.groups.values().filter(is_measured);
-            measured.filter_map(|group| MeasuredGroup::new(self, state, group, for_clients)).collect()
+            state.groups.values().filter_map(|group| MeasuredGroup::new(self, state, group)).collect()
         });
         groups.sort_by(|a, b| a.outage.name.cmp(&b.outage.name));
         self.outage_meter = Some(OutageMeter {
@@ -122,9 +90,15 @@ impl World {
         });
     }
 
-    /// The outages up to now; empty before [`World::measure_outages`].
+    /// The outages up to now, without the core groups; empty before [`World::measure_outages`].
     #[must_use]
     pub fn outages(&self) -> Outages {
+        let mut outages = self.outages_with_core_groups();
+        outages.groups.retain(|group| !CORE_GROUPS.contains(&group.name.as_str()));
+        outages
+    }
+
+    pub(crate) fn outages_with_core_groups(&self) -> Outages {
         let Some(mut meter) = self.outage_meter.clone() else { return Outages::default() };
         meter.update(self);
         let groups = meter.groups.into_iter().map(|group| group.outage).collect();
@@ -192,12 +166,12 @@ impl OutageMeter {
         }
         let elapsed_ms = self.duration_ms;
         self.duration_ms += span_ms;
-        for MeasuredGroup { has_two_owners, current_ms, first_down_ms, outage, .. } in &mut self.groups {
+        for MeasuredGroup { has_two_owners, current_ms, outage, .. } in &mut self.groups {
             if *has_two_owners {
                 outage.two_owners_ms += span_ms;
             }
             if outage.is_down {
-                first_down_ms.get_or_insert(elapsed_ms);
+                outage.first_down_ms.get_or_insert(elapsed_ms);
                 outage.count += u64::from(*current_ms == 0);
                 outage.total_ms += span_ms;
                 *current_ms += span_ms;
@@ -211,7 +185,7 @@ impl OutageMeter {
 
 impl MeasuredGroup {
     /// `None`: the group has no resources.
-    fn new(world: &World, state: &ClusterState, group: &Group, needs_service: bool) -> Option<MeasuredGroup> {
+    fn new(world: &World, state: &ClusterState, group: &Group) -> Option<MeasuredGroup> {
         let mut resources: Vec<Guid> = state.top_level_resources(group.id).map(|resource| resource.id).collect();
         if resources.is_empty() {
             return None;
@@ -222,34 +196,31 @@ impl MeasuredGroup {
             resources.retain(is_online_somewhere);
         }
         let outage = GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
-        let mut measured = MeasuredGroup {
-            resources,
-            needs_service,
-            has_two_owners: false,
-            online_on: None,
-            first_down_ms: None,
-            current_ms: 0,
-            outage,
-        };
+        let mut measured = MeasuredGroup { resources, has_two_owners: false, current_ms: 0, outage };
         measured.observe(world);
         Some(measured)
     }
 
     fn observe(&mut self, world: &World) {
-        let (mut owners, mut online_on) = (0, None);
+        let mut owners = 0;
+        self.outage.node = None;
         for machine in world.machines.values() {
             if self.resources.iter().any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running)) {
                 owners += 1;
-                let serves = !self.needs_service || machine.is_responsive();
-                if serves && self.resources.iter().all(|id| is_online(machine, id)) {
-                    online_on = Some(machine.id);
+                let is_reachable = !machine.is_suspended && !world.is_cut_off_from_clients(machine.id);
+                if is_reachable && self.resources.iter().all(|id| is_online(machine, id)) {
+                    self.outage.node = Some(machine.name.clone());
                 }
             }
         }
-        (self.has_two_owners, self.outage.is_down, self.online_on) = (owners > 1, online_on.is_none(), online_on);
+        self.has_two_owners = owners > 1;
+        self.outage.is_down = self.outage.node.is_none();
     }
 }
 
 fn is_online(machine: &Machine, resource: &Guid) -> bool {
-    machine.instances.get(resource).is_some_and(|instance| instance.is_running && instance.is_online)
+    machine
+        .instances
+        .get(resource)
+        .is_some_and(|instance| instance.is_running && instance.is_online && !instance.is_stopping)
 }

@@ -10,8 +10,8 @@ use cluster_api::simulation::Entry;
 use cluster_api::{Guid, Level, Millis, NodeId, Time};
 use cluster_engine::{ArbitrationStep, Component, Event, Notice, Subject};
 
+use super::World;
 use super::events::SimEvent;
-use super::{Observation, World};
 use crate::arbitration::testbed::{Notification, Testbed};
 use crate::arbitration::{self, Action, Algorithm, LogLine};
 
@@ -138,7 +138,7 @@ impl World {
         let paused: VecSet<NodeId> = self.machines.keys().copied().filter(is_paused).collect();
         let before = std::mem::replace(&mut witness.paused, paused.clone());
         self.own_witness = Some(witness);
-        paused.iter().filter(|id| !before.contains(*id)).for_each(|id| self.freeze(*id));
+        paused.iter().filter(|id| !before.contains(*id)).for_each(|id| self.freeze_service(*id));
         before.iter().filter(|id| !paused.contains(*id)).for_each(|id| self.thaw(*id));
     }
 
@@ -175,7 +175,7 @@ impl World {
         let notice = Notice::new(machine.clock(self.now), level, Component::Res, text);
         let subject = Some(Subject::Resource(witness.name.clone()));
         let notice = Notice { subject, step: Some(ArbitrationStep::Said), ..notice };
-        self.observations.push(Observation::Notice { node, notice: notice.into() });
+        self.emit_notice(node, notice.into());
     }
 
     fn notify_service(&mut self, node: NodeId, resource: Guid, notification: Notification) {

@@ -36,11 +36,7 @@ impl World {
         self.sites.set_down(site, true);
         for node in self.sites.nodes_at(site) {
             self.kill(node);
-            if let Some(machine) = self.machines.get_mut(&node) {
-                machine.end_resources();
-            }
         }
-        self.running_version += 1;
     }
 
     /// The power of a site returns: its devices answer, and its services start.

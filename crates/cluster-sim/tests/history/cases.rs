@@ -282,7 +282,7 @@ fn cuts_that_lie_apart_are_steps_of_their_own() {
 
 #[test]
 fn frozen_service_is_distinguished_from_a_frozen_machine() {
-    let Run { history, .. } = play("after 1s\nfreeze n1\nafter 10s");
+    let Run { history, .. } = play("after 1s\nfreeze service of n1\nafter 10s");
     let extent = "Only the Cluster service was suspended, so resources may run until its lease ends.";
     assert_has_step(&history, &format!("n1 was frozen. It ran Web. {extent}"));
 }
@@ -469,7 +469,7 @@ fn records_grow_with_what_changes_and_not_with_the_size_of_the_cluster() {
     world.run_for(3_000);
     assert_eq!(world.history_records().len(), at_rest, "a cluster at rest records nothing");
 
-    world.kill(*world.machines.keys().last().expect("there are nodes"));
+    world.kill_service(*world.machines.keys().last().expect("there are nodes"));
     world.run_for(5_000);
     let records = world.history_records();
     let history = world.history().expect("it is recorded");

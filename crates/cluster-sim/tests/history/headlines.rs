@@ -164,20 +164,24 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
     if let Some(rest) = sentence.strip_prefix("Whether ") {
         return Some(Subject::before(rest, &["runs is not known", "run is not known"])?.is_among(named(&is_orphan)));
     }
-    let serves_on = |role: &Role, place: &str| Subject(place).is(&role.serves_on);
+    let is_up_on = |role: &Role, place: &str| Subject(place).is(&role.up_on);
     some(&["is away", "are away", "are starting"], &|role| !role.serves())
         .or_else(|| some(&["has failed", "have failed"], &|role| !role.serves() && role.is_wanted()))
         .or_else(|| some(&["is waiting to start", "are waiting to start"], &|role| !role.serves() && role.is_wanted()))
-        .or_else(|| some(&["are back", "are stopping"], &Role::serves))
+        .or_else(|| some(&["are back"], &Role::serves))
+        .or_else(|| some(&["are stopping", "are unreachable"], &|role| role.is_up() && !role.serves()))
         .or_else(|| {
             some(&["is partly online", "are partly online"], &|r| {
                 r.serves_on.iter().any(|on| !r.is_fully_online_on(on))
             })
         })
-        .or_else(|| some(&["run twice"], &|role| role.serves_on.len() > 1))
+        .or_else(|| some(&["run twice"], &|role| role.up_on.len() > 1))
         .or_else(|| some(&["still run without a Cluster service"], &is_orphan))
-        .or_else(|| placed(&["still runs on"], &|role, place| is_orphan(role) && serves_on(role, place)))
-        .or_else(|| placed(&["is back, on", "runs twice, on", "is stopping on"], &serves_on))
+        .or_else(|| placed(&["still runs on"], &|role, place| is_orphan(role) && is_up_on(role, place)))
+        .or_else(|| placed(&["is back, on", "runs twice, on"], &is_up_on))
+        .or_else(|| {
+            placed(&["is stopping on", "is unreachable on"], &|role, place| is_up_on(role, place) && !role.serves())
+        })
         .or_else(|| placed(&["is starting on"], &|role, place| !role.serves() && moment.is_starting(role, place)))
 }
 

@@ -282,7 +282,7 @@ impl StepCheck<'_> {
         } else if let Some(subject) = Subject::before(sentence, &["stayed there"]) {
             let is_paused =
                 |name: &String| truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused));
-            return Some(subject.is_among(that_were(&|role| role.serves_on.iter().any(is_paused))));
+            return Some(subject.is_among(that_were(&|role| role.up_on.iter().any(is_paused))));
         } else if let Some(rest) = sentence.strip_prefix("The cluster stopped ") {
             let providers = rest.split_once(" depends on ").map(|(_, providers)| providers);
             let lacks = |role: &Role, providers: &str| {
@@ -300,7 +300,7 @@ impl StepCheck<'_> {
         are_moves_true(decision, " went", truth, at, self.end)
             .or_else(|| some(&["was taken offline on", "were taken offline on"], &|role| !role.is_wanted()))
             .or_else(|| some(&["was brought online on", "were brought online on"], &Role::serves))
-            .or_else(|| some(&["now ran twice, on"], &|role| role.serves_on.len() > 1))
+            .or_else(|| some(&["now ran twice, on"], &|role| role.up_on.len() > 1))
             .or_else(|| {
                 some(&["was told to move from", "were told to move from", "began to fail back from"], &Role::serves)
             })
@@ -320,7 +320,7 @@ impl StepCheck<'_> {
         let at = self.step.at;
         let causes = self.incident.causes.iter().filter(|cause| cause.at == at);
         causes.map(|cause| &cause.nodes).any(|nodes| {
-            let is_there = |role: &Role| role.serves_on.iter().any(|on| nodes.contains(on));
+            let is_there = |role: &Role| role.up_on.iter().any(|on| nodes.contains(on));
             let are_all = |moment: &Moment| {
                 let mut names = moment.roles.iter().filter(|role| is_there(role)).map(|role| &role.name);
                 if roles == "no role" { names.next().is_none() } else { Subject(roles).is(names) }

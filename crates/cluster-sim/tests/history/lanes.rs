@@ -99,15 +99,16 @@ fn is_node_true(status: NodeStatus, node: Option<&Node>) -> bool {
 fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
     let Some(role) = role else { return span.state == RoleStatus::Deleted };
     let node = span.node.as_deref().unwrap_or_default();
-    let mut places: Vec<&String> = span.node.iter().chain(&span.also_on).filter(|_| span.state.is_serving()).collect();
+    let mut places: Vec<&String> = span.node.iter().chain(&span.also_on).filter(|_| span.state.is_up()).collect();
     places.sort();
-    let mut serves_on: Vec<&String> = role.serves_on.iter().collect();
-    serves_on.sort();
+    let mut up_on: Vec<&String> = role.up_on.iter().collect();
+    up_on.sort();
     let is_idle = node == role.owner && !role.resources.is_empty();
     let is_state_true = match span.state {
         RoleStatus::Online => role.is_fully_online_on(node),
         RoleStatus::Partial => !role.is_fully_online_on(node),
-        RoleStatus::Stopping => true,
+        RoleStatus::Stopping => !role.is_fully_online_on(node),
+        RoleStatus::Unreachable => moment.cuts.iter().any(|cut| cut.starts_with("cable")),
         RoleStatus::Starting => moment.is_starting(role, node),
         RoleStatus::Away | RoleStatus::Failed => is_idle && role.is_wanted(),
         RoleStatus::Offline => is_idle && !role.is_wanted(),
@@ -118,7 +119,7 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
             return role.runs_on(node) && moment.node(node).is_some_and(|n| n.service == Service::Down);
         }
     };
-    is_state_true && places == serves_on
+    is_state_true && places == up_on && span.state.is_serving() == role.serves()
 }
 
 fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {

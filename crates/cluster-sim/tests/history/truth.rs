@@ -82,7 +82,9 @@ pub(super) struct Role {
     pub(super) name: String,
     pub(super) owner: String,
     pub(super) resources: Vec<Resource>,
-    /// The nodes on which it serves.
+    /// The nodes on which it has come online and has not finished stopping.
+    pub(super) up_on: Vec<String>,
+    /// The nodes on which clients can use it.
     pub(super) serves_on: Vec<String>,
     /// It has served and should, and does not.
     pub(super) has_outage: bool,
@@ -98,6 +100,7 @@ pub(super) struct Resource {
     is_relied_on: bool,
     /// A resource that lies in its Online counts as online: nobody can know better.
     pub(super) online_on: Vec<String>,
+    stopping_on: Vec<String>,
     pub(super) running_on: Vec<String>,
 }
 
@@ -213,6 +216,10 @@ impl Role {
         !self.serves_on.is_empty()
     }
 
+    pub(super) fn is_up(&self) -> bool {
+        !self.up_on.is_empty()
+    }
+
     /// Whether it should serve.
     pub(super) fn is_wanted(&self) -> bool {
         self.resources.iter().any(|resource| resource.is_wanted && (resource.is_top_level || resource.is_relied_on))
@@ -314,14 +321,16 @@ fn role(
 ) -> Role {
     let nodes_with = |id: Guid, is_meant: fn(&Instance) -> bool| -> Vec<String> {
         // The monitors of a dead service end within 50 ms. Only what may run in isolation goes on serving.
-        let is_alive = |machine: &&Machine| machine.engine.is_some() || machine.isolated_until.contains_key(&id);
+        let is_alive = |machine: &&Machine| {
+            machine.engine.is_some() && !machine.is_suspended || machine.isolated_until.contains_key(&id)
+        };
         let machines = world.machines.values().filter(is_alive).filter(|machine| !exposed.contains(&(machine.id, id)));
         machines.filter(|machine| machine.instances.get(&id).is_some_and(is_meant)).map(|m| m.name.clone()).collect()
     };
     let mut resources = Vec::new();
     for (resource, is_top_level) in state.with_top_level(group.id) {
         let (id, is_wanted) = (resource.id, state.is_wanted(resource) && !group.deleting);
-        let online_on = nodes_with(id, |instance| instance.is_online);
+        let online_on = nodes_with(id, |instance| instance.is_online && !instance.is_stopping);
         let was_relied_on =
             before.iter().flat_map(|role| &role.resources).any(|known| known.id == id && known.is_relied_on);
         resources.push(Resource {
@@ -331,21 +340,31 @@ fn role(
             is_wanted,
             is_relied_on: is_wanted && (was_relied_on || is_top_level && !online_on.is_empty()),
             online_on,
+            stopping_on: nodes_with(id, |instance| instance.is_online && instance.is_stopping),
             running_on: nodes_with(id, |instance| instance.is_running || instance.is_falsely_online),
         });
     }
-    let serves = |node: &String| {
-        let (is_online, counted) =
-            (|r: &Resource| r.online_on.contains(node), |r: &&Resource| r.is_top_level || r.is_relied_on);
-        resources.iter().filter(|r| r.is_relied_on).all(is_online) && resources.iter().filter(counted).any(is_online)
+    let is_complete = |is_there: &dyn Fn(&Resource) -> bool| {
+        resources.iter().filter(|r| r.is_relied_on).all(is_there)
+            && resources.iter().filter(|r| r.is_top_level || r.is_relied_on).any(is_there)
     };
-    let serves_on = world.machines.values().map(|machine| machine.name.clone()).filter(serves).collect();
+    let mut up_on = Vec::new();
+    let mut serves_on = Vec::new();
+    for Machine { id, name, .. } in world.machines.values() {
+        if is_complete(&|r| r.online_on.contains(name) || r.stopping_on.contains(name)) {
+            up_on.push(name.clone());
+        }
+        if is_complete(&|r| r.online_on.contains(name)) && !world.is_cut_off_from_clients(*id) {
+            serves_on.push(name.clone());
+        }
+    }
     let owner = state.nodes.get(&group.owner).map(|node| node.config.name.clone()).unwrap_or_default();
     let role = Role {
         id: group.id.to_string(),
         name: group.config.name.clone(),
         owner,
         resources,
+        up_on,
         serves_on,
         has_outage: false,
     };

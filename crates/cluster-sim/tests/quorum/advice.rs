@@ -142,7 +142,7 @@ fn validation_finds_what_one_failure_takes_down() {
         "nodes 3\ngroup Db on n2 set AutoFailbackType 1\nresource Sql in Db possible n2 set RestartAction 1\nonline Db\n\
          group Idle on n1\nresource Spare in Idle\npause n3\n",
     );
-    assert_finding(&report, "Validate Node Failure", Outcome::Failed, "kill n2: no node brings 'Db' online again.");
+    assert_finding(&report, "Validate Node Failure", Outcome::Failed, "kill n2: no node makes 'Db' available again.");
     for part in ["fewer than two possible owners", "RestartAction 1", "no preferred owner"] {
         assert_finding(&report, "Validate Failover Settings", Outcome::Warning, part);
     }

@@ -42,7 +42,7 @@ fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
     world.execute(Operation::SetProperties { object: Object::Cluster, values }).expect("a value in range");
     world.sabotage = Sabotage::from(sabotage);
     let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
-    nodes.iter().for_each(|node| world.kill(*node));
+    nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     run_until(&mut world, "recovery", |w| witness_host(w).is_some() && liveness::unsettled(w).is_empty());
 
@@ -50,7 +50,7 @@ fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
     nodes.iter().filter(|node| **node != old).for_each(|node| world.cut(old, *node, true));
     world.run_for(25_000);
     world.take_observations();
-    world.freeze(old);
+    world.freeze_service(old);
     world.cut_storage(old, true);
     run_until(&mut world, "another host", |w| witness_host(w).is_some_and(|host| host != old));
     let applied = world.state_of(old).expect("the old host is only frozen").applied;

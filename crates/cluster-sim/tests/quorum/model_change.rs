@@ -41,7 +41,7 @@ fn change_quorum_and_crash_all(world: &mut World, command: Operation, target: Mo
     world.submit(node_id, command);
     run_until(world, "the change", |w| w.newest_state().is_some_and(|s| quorum_model(s) == target));
     let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
-    nodes.iter().for_each(|node| world.kill(*node));
+    nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     run_until(world, "recovery", |w| {
         w.newest_state().is_some_and(|s| quorum_model(s) == target) && liveness::unsettled(w).is_empty()

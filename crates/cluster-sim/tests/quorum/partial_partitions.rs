@@ -45,7 +45,7 @@ fn check_all_cut_patterns(nodes: u32, has_witness: bool, leaders: impl Fn(usize)
                 false => format!("expect quorum lost at n{n}\nexpect n{n} runs nothing\n"),
             };
         }
-        script += "mend all\n";
+        script += "restore all\n";
         script.extend(
             (1..=nodes).map(|n| format!("until quorum kept at n{n}\nuntil n{n} is Up\nuntil G{n} is Online\n")),
         );

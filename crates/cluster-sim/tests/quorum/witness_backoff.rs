@@ -58,7 +58,7 @@ fn backoff_ends_when_the_witness_is_needed() {
     }
     world.run_until(world.now + Millis(30_000), |_| {});
     world.devices.get_mut(&FIRST_ID).expect("the disk").is_full = false;
-    world.kill(NodeId(2));
+    world.kill_service(NodeId(2));
     world.run_until(world.now + Millis(60_000), |_| {});
     let survivor = &world.machines[&NodeId(1)];
     assert!(survivor.engine.as_ref().is_some_and(|engine| engine.is_quorate(survivor.clock(world.now))));

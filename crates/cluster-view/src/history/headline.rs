@@ -274,7 +274,7 @@ impl HistoryState {
     }
 
     fn serving_count(&self) -> usize {
-        self.count(RoleStatus::Online) + self.count(RoleStatus::Partial) + self.count(RoleStatus::Stopping)
+        self.count(RoleStatus::Online) + self.count(RoleStatus::Partial)
     }
 
     /// A sentence about some roles, if there are any.
@@ -304,6 +304,7 @@ impl HistoryState {
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
         let (away, starting) = (|| self.with_status(RoleStatus::Away), || self.with_status(RoleStatus::Starting));
+        let stopping = || self.with_status(RoleStatus::Stopping);
         let is_any_away = away().any(|id| has_outage(&id));
         let outages = away().chain(starting()).filter(has_outage);
         let alarms = [
@@ -313,6 +314,8 @@ impl HistoryState {
                 true => self.about(outages, "{} is away.", "{} are away."),
                 false => self.about(outages, "{} is starting on {}.", "{} are starting."),
             },
+            self.about(stopping().filter(has_outage), "{} is stopping on {}.", "{} are stopping."),
+            self.about(self.with_status(RoleStatus::Unreachable), "{} is unreachable on {}.", "{} are unreachable."),
             self.about(
                 self.with_status(RoleStatus::Unknown),
                 "Whether {} runs is not known.",
@@ -326,7 +329,7 @@ impl HistoryState {
                 "A resource of {} has failed.",
                 "Resources of {} have failed.",
             ),
-            self.about(self.with_status(RoleStatus::Stopping), "{} is stopping on {}.", "{} are stopping."),
+            self.about(stopping().filter(|id| !has_outage(id)), "{} is stopping on {}.", "{} are stopping."),
             self.about(starting().filter(|id| !has_outage(id)), "{} is starting on {}.", "{} are starting."),
             self.about(away().filter(|id| !has_outage(id)), "{} is waiting to start.", "{} are waiting to start."),
             self.about(self.with_status(RoleStatus::Partial), "{} is partly online.", "{} are partly online."),
@@ -375,7 +378,14 @@ impl HistoryState {
 
     fn describe_counts(&self) -> Text {
         let (online, offline) = (self.serving_count(), self.count(RoleStatus::Offline));
-        let others = [RoleStatus::Starting, RoleStatus::Away, RoleStatus::Failed, RoleStatus::Unknown];
+        let others = [
+            RoleStatus::Stopping,
+            RoleStatus::Unreachable,
+            RoleStatus::Starting,
+            RoleStatus::Away,
+            RoleStatus::Failed,
+            RoleStatus::Unknown,
+        ];
         let total = online + offline + others.into_iter().map(|status| self.count(status)).sum::<usize>();
         let extent = if self.count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {

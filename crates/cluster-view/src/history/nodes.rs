@@ -153,7 +153,8 @@ impl NodeTrack {
         let is_removed = member.is_some_and(|member| member.state != MemberState::Up)
             && self.report.as_ref().is_some_and(|report| report.lineage == lineage);
         let (status, evidence) = match (self.process, self.coverage) {
-            (Some(Process::Killed | Process::Crashed), _) => (NodeStatus::Down, Evidence::ServiceGone),
+            (Some(Process::Killed), _) => (NodeStatus::Down, Evidence::NothingRuns),
+            (Some(Process::Crashed), _) => (NodeStatus::Down, Evidence::ServiceGone),
             (Some(Process::ServiceKilled), _) => (NodeStatus::Down, Evidence::OwnRecords),
             (Some(Process::Stopped), _) => (NodeStatus::Down, Evidence::NothingRuns),
             (Some(Process::Frozen), _) => (NodeStatus::Frozen, Evidence::NothingRuns),
@@ -226,6 +227,9 @@ impl HistoryState {
 
     pub(super) fn on_report(&mut self, name: &str, report: &NodeReport) {
         let before = self.node(name).report.replace(report.clone());
+        if before.as_ref().is_some_and(|before| before.is_cut_off_from_clients) != report.is_cut_off_from_clients {
+            self.mark_roles_on(&BTreeSet::from([name.to_owned()]));
+        }
         for heard in before.iter().flat_map(|before| before.unheard.difference(&report.unheard)) {
             self.node(heard).is_missed = false;
         }
@@ -358,14 +362,14 @@ impl HistoryState {
             // To force quorum, a node is ended and started again.
             let of_end = incident.filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
             // A new service ends the roles that the killed one has left running. The kill is the cause of that outage.
-            let ends_roles = kind == StepKind::Started && !self.roles_serving_on(name).is_empty();
+            let ends_roles = kind == StepKind::Started && !self.roles_up_on(name).is_empty();
             let of_kill = incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
             let number = of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
         if let Some(kind) = cause {
-            let item = Item { roles: self.roles_serving_on(name), detail, ..Item::named(name) };
+            let item = Item { roles: self.roles_up_on(name), detail, ..Item::named(name) };
             // A service notices that it has hung when it is thawed.
             match self.incidents.just_repaired(self.now).filter(|_| kind == StepKind::ShutDown) {
                 Some(number) => self.incidents.add(*incident.insert(number), self.now, kind, item),

@@ -26,12 +26,21 @@ const MAX_REASONS: usize = 8;
 pub struct NodeObserver {
     node: String,
     is_forced: bool,
-    /// The membership phase, whether it leaves and whether it holds the witness, as last recorded. `None` before the first step.
-    status: Option<(MembershipPhase, bool, bool)>,
+    /// As last recorded; `None` before the first step.
+    status: Option<LocalStatus>,
     fatal_error: Option<String>,
     unheard: Vec<NodeId>,
     /// When `unheard` was determined.
     listened_at: Time,
+}
+
+/// The parts of a [`NodeReport`] that are compared after every step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct LocalStatus {
+    phase: MembershipPhase,
+    is_leaving: bool,
+    holds_witness: bool,
+    is_cut_off_from_clients: bool,
 }
 
 impl NodeObserver {
@@ -77,7 +86,12 @@ impl NodeObserver {
     fn observe_status(&mut self, at: Time, now: Time, engine: &Engine, records: &mut Vec<Record>) {
         let (state, config) = (engine.state(), engine.config());
         let holds_witness = engine.witness_host().is_some_and(|(host, _)| host == config.node);
-        let status = (engine.membership_phase(), engine.is_leaving(), holds_witness);
+        let status = LocalStatus {
+            phase: engine.membership_phase(),
+            is_leaving: engine.is_leaving(),
+            holds_witness,
+            is_cut_off_from_clients: engine.is_cut_off_from_clients(),
+        };
         let is_same = self.status.replace(status) == Some(status);
         if is_same && now.since(self.listened_at) < HEARING_INTERVAL {
             return;
@@ -97,12 +111,13 @@ impl NodeObserver {
                 .push(Record { at: (at - now.since(heard)).0, fact: Fact::LastHeard { node: node_name(state, *id) } });
         }
         let report = NodeReport {
-            phase: status.0,
+            phase: status.phase,
             lineage: config.lineage,
             is_forced: self.is_forced,
-            is_leaving: status.1,
+            is_leaving: status.is_leaving,
             fatal_error: self.fatal_error.clone(),
             holds_witness,
+            is_cut_off_from_clients: status.is_cut_off_from_clients,
             unheard: unheard.iter().map(|id| node_name(state, *id)).collect(),
         };
         self.unheard = unheard;

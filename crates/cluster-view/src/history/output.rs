@@ -135,8 +135,10 @@ pub enum RoleStatus {
     Online,
     /// Some are online. The others are offline as wanted, or have not been online yet.
     Partial,
-    /// It has been told to stop, and none has stopped yet.
+    /// Offline or Terminate has been called. It no longer serves.
     Stopping,
+    /// It is online on a node whose client networks are disconnected.
+    Unreachable,
     /// Its resources are being started. It does not serve yet.
     Starting,
     /// It should be online and is not.
@@ -156,7 +158,13 @@ impl RoleStatus {
     /// Whether clients are served.
     #[must_use]
     pub fn is_serving(self) -> bool {
-        matches!(self, RoleStatus::Online | RoleStatus::Partial | RoleStatus::Stopping)
+        matches!(self, RoleStatus::Online | RoleStatus::Partial)
+    }
+
+    /// Whether it has come online and has not finished stopping, whether or not clients are served.
+    #[must_use]
+    pub fn is_up(self) -> bool {
+        self.is_serving() || matches!(self, RoleStatus::Stopping | RoleStatus::Unreachable)
     }
 }
 
@@ -170,7 +178,7 @@ pub struct ResourceLane {
 }
 
 /// The time from when a role stopped serving, although it should serve, until it served again or was taken offline.
-/// Starting counts. A role's first start does not.
+/// Stopping, starting and running without a client network count. A role's first start does not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]

@@ -80,6 +80,9 @@ pub struct NodeReport {
     /// Why its service stops, if nobody has asked it to.
     pub fatal_error: Option<String>,
     pub holds_witness: bool,
+    /// Its cables are pulled on all networks that clients use.
+    #[serde(default)]
+    pub is_cut_off_from_clients: bool,
     /// The nodes that it has not heard for the detection time.
     pub unheard: BTreeSet<String>,
 }

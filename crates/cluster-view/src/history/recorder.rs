@@ -180,6 +180,7 @@ mod tests {
             is_leaving: false,
             fatal_error: None,
             holds_witness: false,
+            is_cut_off_from_clients: false,
             unheard: Default::default(),
         };
         let replicated = |object| Fact::Replicated { version: Version { index: 1, ..Version::default() }, object };

@@ -166,8 +166,11 @@ impl RoleTrack {
         let is_up = |activity| matches!(activity, Activity::Online | Activity::Stopping);
         let is_missing = all().any(|(resource, activity)| self.is_essential(resource) && !is_up(activity));
         if !is_missing && counted().any(|(_, activity)| is_up(activity)) {
+            // The role keeps serving while a resource that is no longer wanted stops beside others.
+            let is_stopping = counted().all(|(_, activity)| activity != Activity::Online)
+                || all().any(|(resource, activity)| self.is_essential(resource) && activity == Activity::Stopping);
             return Some(match () {
-                () if counted().any(|(_, activity)| activity == Activity::Stopping) => RoleStatus::Stopping,
+                () if is_stopping => RoleStatus::Stopping,
                 () if counted().all(|(_, activity)| activity == Activity::Online) => RoleStatus::Online,
                 () => RoleStatus::Partial,
             });
@@ -202,6 +205,8 @@ struct RoleActivity {
     nodes: Vec<(String, Vec<Activity>)>,
     /// A node on which they may run unseen.
     unseen_on: Option<String>,
+    /// The nodes that clients cannot reach.
+    unreachable: Vec<String>,
     is_owner_paused: bool,
 }
 
@@ -213,15 +218,16 @@ impl RoleActivity {
         idle: RoleStatus,
         status_on: impl Fn(&str, &[Activity]) -> Option<RoleStatus>,
     ) -> Placement {
-        let found: Vec<(RoleStatus, &String)> =
+        let mut found: Vec<(RoleStatus, &String)> =
             self.nodes.iter().filter_map(|(node, activities)| Some((status_on(node, activities)?, node))).collect();
-        let mut serving = found.iter().filter(|(status, _)| status.is_serving());
-        let (status, node) = match (serving.next().or(found.first()), &self.unseen_on) {
+        found.sort_by_key(|(status, _)| !status.is_serving());
+        let mut up = found.iter().filter(|(status, _)| status.is_up());
+        let (status, node) = match (up.next().or(found.first()), &self.unseen_on) {
             (Some((status, node)), _) => (*status, Some(*node)),
             (None, Some(node)) => (RoleStatus::Unknown, Some(node)),
             (None, None) => (idle, role.owner.as_ref()),
         };
-        Placement { status, node: node.cloned(), also_on: serving.map(|(_, node)| (*node).clone()).collect() }
+        Placement { status, node: node.cloned(), also_on: up.map(|(_, node)| (*node).clone()).collect() }
     }
 }
 
@@ -308,14 +314,13 @@ impl HistoryState {
         self.dirty_roles.extend(active.filter_map(|(resource, _)| self.role_of.get(resource)));
     }
 
-    /// The names of the roles that served on a node at the last update, or when it was last heard of.
-    pub(super) fn roles_serving_on(&self, node: &str) -> Vec<String> {
+    /// The names of the roles that were up on a node at the last update, or when it was last heard of.
+    pub(super) fn roles_up_on(&self, node: &str) -> Vec<String> {
         let serves = |track: &&RoleTrack| {
             let is_unseen = track.status() == Some(RoleStatus::Unknown)
                 && !track.is_outage_certain
                 && track.open_outage().is_some_and(|outage| outage.from_node == node);
-            (is_unseen || track.status().is_some_and(RoleStatus::is_serving))
-                && track.node().is_some_and(|on| on == node)
+            (is_unseen || track.status().is_some_and(RoleStatus::is_up)) && track.node().is_some_and(|on| on == node)
         };
         let mut names: Vec<String> = self.roles.values().filter(serves).map(|track| track.name.clone()).collect();
         names.sort();
@@ -325,7 +330,7 @@ impl HistoryState {
     /// Those of them that are not about to leave it.
     pub(super) fn roles_staying_on(&self, node: &str) -> Vec<String> {
         let is_moving = |name: &String| self.roles.values().any(|track| track.name == *name && track.moving.is_some());
-        self.roles_serving_on(node).into_iter().filter(|name| !is_moving(name)).collect()
+        self.roles_up_on(node).into_iter().filter(|name| !is_moving(name)).collect()
     }
 
     /// Takes in the role as the replicated state now has it. `is_state_old`: that state is being replayed or is of another lineage,
@@ -366,7 +371,7 @@ impl HistoryState {
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
         let Some(owner) = owner.filter(|_| track.status().is_some()) else { return };
         if is_state_old {
-            let last = track.spans.last().filter(|last| last.status.is_serving());
+            let last = track.spans.last().filter(|last| last.status.is_up());
             let runs_there = last
                 .is_some_and(|last| last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on)));
             // It has run on the other side of a split brain all along. What failed on this side does not concern it there.
@@ -486,6 +491,9 @@ impl HistoryState {
         let mut observed = RoleActivity { is_owner_paused, ..RoleActivity::default() };
         for name in role.owner.iter().chain(others) {
             let Some(node) = self.nodes.get(name) else { continue };
+            if node.report.as_ref().is_some_and(|report| report.is_cut_off_from_clients) {
+                observed.unreachable.push(name.clone());
+            }
             let was_reported = role.resources.iter().any(|resource| reported(resource, name).is_some());
             let is_owner = role.owner.as_ref() == Some(name);
             let activities = |of: &dyn Fn(&RoleResource) -> Option<Activity>| {
@@ -520,13 +528,14 @@ impl HistoryState {
         let has_failed_resource =
             role.is_some_and(|role| role.resources.iter().any(|r| r.is_wanted && r.failure.is_some()));
         let stop_reason = role.and_then(|role| role.stop_reason.clone());
+        let is_wanted = role.is_some_and(|role| track.is_wanted(role));
         let placement = match role {
             Some(role) => place(&mut track, role, &self.observe(role), self.now),
             None => Placement { status: RoleStatus::Deleted, node: None, also_on: Vec::new() },
         };
         set_member(&mut self.counts.with_failed_resource, id, has_failed_resource && placement.status.is_serving());
         if let Some(before) = track.spans.last().filter(|before| **before != placement).cloned() {
-            self.follow_outage(&mut track, &before, &placement);
+            self.follow_outage(&mut track, &before, &placement, is_wanted);
             self.counts.by_status.entry(before.status).or_default().remove(&id);
             if let (Some(node), Some(other), Some(number)) =
                 (&placement.node, placement.also_on.first(), self.incidents.of_forcing)
@@ -565,10 +574,8 @@ impl HistoryState {
             }
             return;
         }
-        // It may be wanted again, and have to stop first.
         let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
-        let is_over = is_wanted && placement.status != RoleStatus::Stopping;
-        let Some(OfflineRequest { incident, stopped_at: Some(at) }) = track.offline.take_if(|_| is_over) else {
+        let Some(OfflineRequest { incident, stopped_at: Some(at) }) = track.offline.take_if(|_| is_wanted) else {
             return;
         };
         let (node, detail) = (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
@@ -582,9 +589,16 @@ impl HistoryState {
     }
 
     /// Begins, continues or ends an outage.
-    fn follow_outage(&mut self, track: &mut RoleTrack, before: &Placement, after: &Placement) {
-        let is_out =
-            matches!(after.status, RoleStatus::Starting | RoleStatus::Away | RoleStatus::Failed | RoleStatus::Unknown);
+    fn follow_outage(&mut self, track: &mut RoleTrack, before: &Placement, after: &Placement, is_wanted: bool) {
+        let is_out = match after.status {
+            RoleStatus::Starting | RoleStatus::Away | RoleStatus::Failed | RoleStatus::Unknown => true,
+            RoleStatus::Stopping | RoleStatus::Unreachable => is_wanted || track.open_outage().is_some(),
+            RoleStatus::Online
+            | RoleStatus::Partial
+            | RoleStatus::Offline
+            | RoleStatus::Empty
+            | RoleStatus::Deleted => false,
+        };
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
         let of_node =
@@ -594,7 +608,7 @@ impl HistoryState {
         }
         if before.status.is_serving() && is_out {
             let known = of_node.max(track.incident).or(track.offline.take().map(|request| request.incident));
-            let incident = known.unwrap_or_else(|| self.find_cause(track, &from_node, before.status));
+            let incident = known.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
             self.incidents.begin_outage(incident, &track.name, self.now);
             if track.outages.len() == MAX_OUTAGES {
                 track.outages.pop_front();
@@ -641,8 +655,8 @@ impl HistoryState {
         (self.counts.last_outage, self.counts.last_offline) = (Some((track.name.clone(), outage.clone())), None);
     }
 
-    /// The incident for an outage that begins although neither the role nor its node is in one. `before`: the role's last status.
-    fn find_cause(&mut self, track: &RoleTrack, node: &str, before: RoleStatus) -> u64 {
+    /// The incident for an outage that begins although neither the role nor its node is in one. `after`: the role's new status.
+    fn find_cause(&mut self, track: &RoleTrack, node: &str, after: RoleStatus) -> u64 {
         let item = Item { node: node.to_owned(), ..Item::named(&track.name) };
         let status = self.nodes.get(node).and_then(NodeTrack::status);
         if let Some(status @ (NodeStatus::InGrace | NodeStatus::NoQuorum)) = status {
@@ -660,7 +674,7 @@ impl HistoryState {
             return number;
         }
         // What stops without being told to, and without a failure, has come to the end of its node's lease.
-        let is_lease_over = before != RoleStatus::Stopping || is_unhealthy;
+        let is_lease_over = after != RoleStatus::Stopping || is_unhealthy;
         let known = self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).filter(|_| is_lease_over);
         known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
@@ -691,7 +705,11 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
     let is_wanted = track.is_wanted(role);
     let is_owner_unknown = role.owner.is_none() && is_wanted;
     let idle = if is_owner_unknown { RoleStatus::Unknown } else { idle_status(is_wanted, role.resources.iter()) };
-    observed.place(role, idle, |node, activities| track.status_on(role, node, activities, observed.is_owner_paused))
+    observed.place(role, idle, |node, activities| {
+        let status = track.status_on(role, node, activities, observed.is_owner_paused)?;
+        let is_unreachable = observed.unreachable.iter().any(|name| name == node);
+        Some(if status.is_serving() && is_unreachable { RoleStatus::Unreachable } else { status })
+    })
 }
 
 fn set_member(set: &mut BTreeSet<Guid>, id: Guid, is_member: bool) {

@@ -69,6 +69,7 @@ fn report(node: &str, phase: MembershipPhase, unheard: &[&str]) -> Fact {
         is_leaving: false,
         fatal_error: None,
         holds_witness: false,
+        is_cut_off_from_clients: false,
         unheard: unheard.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>(),
     };
     Fact::Node { node: node.to_owned(), report }

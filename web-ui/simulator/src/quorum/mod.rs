@@ -152,7 +152,7 @@ fn advice(world: &World) -> Result<Json, Refusal> {
 
 fn continue_validation(source: &Source, validation: &mut Validation) -> Result<Json, Refusal> {
     if !validation.is_finished() {
-        validation.play_next(source.world(DEFAULT_SEED).map_err(refuse)?);
+        validation.play_next(source.world(DEFAULT_SEED).map_err(refuse)?).map_err(refuse)?;
     }
     let (done, total) = validation.progress();
     let report = validation.is_finished().then(|| validation.report());

@@ -1,7 +1,8 @@
 <!-- A key of the cluster registry: the keys below it on the left, its values on the right. A click edits a value. -->
 <script lang="ts">
+  import { quote as shellQuote } from 'shlex';
   import { tick } from 'svelte';
-  import { shellQuote, type Action } from '../../api/actions';
+  import type { Action } from '../../api/actions';
   import type { RegistryKey } from '../../api/types';
   import { sim } from '../../sim/sim.svelte';
   import { cluster } from '../../stores/cluster.svelte';

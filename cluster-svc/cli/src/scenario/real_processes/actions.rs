@@ -16,9 +16,7 @@ use cluster_sim::scenario::script::{
     AdminRequest, Behaviour, Call, FailbackMode, Fault, HealthCheck, QuorumChoice, Request, ServiceFault, WriteOutcome,
 };
 use cluster_view::lab::{CableChange, LabView, LinkChange, PartitionRequest, StartSwitches, StorageChange};
-use cluster_view::request::{
-    Dependencies, JsonProperties, Locks, NewRule, ObjectPatch, Offline, Pause, Resume, SetQuorum, Target,
-};
+use cluster_view::request::{JsonProperties, Locks, NewRule, ObjectPatch, Offline, Pause, Resume, SetQuorum, Target};
 use cluster_view::{Accepted, RegistryValue, request};
 use futures_util::future::join_all;
 use rustix::process::{Pid, Signal, kill_process};
@@ -71,6 +69,14 @@ impl ScenarioCluster {
         {
             response = self.request_at(via_node, |client| client.online_resource(resource, &Locks::default())).await?;
         }
+        if let Request::Depend { group, on } = &admin.request {
+            for provider in &on[1..] {
+                if response.is_ok() {
+                    response =
+                        self.request_at(via_node, |client| client.add_dependency(Kind::Group, group, provider)).await?;
+                }
+            }
+        }
         if let Request::Rule { name, groups, .. } = &admin.request {
             for group in groups {
                 if response.is_ok() {
@@ -82,7 +88,7 @@ impl ScenarioCluster {
         Ok(response)
     }
 
-    /// The REST call for a request of the script. For a rule and a restart, only the first one.
+    /// The REST call for a request of the script. If it needs several, only the first one.
     fn to_call(&self, client: &Client, request: &Request) -> rest::Call<Accepted> {
         let is_group = |name: &String| self.groups.contains(name);
         let target = |node: &Option<String>| Target { node: node.clone(), ignore_locked: false };
@@ -126,10 +132,7 @@ impl ScenarioCluster {
                     false => client.patch_object(kind, name, &ObjectPatch { name: None, properties: Some(values) }),
                 }
             }
-            Request::Depend { group, on } => {
-                let providers: Vec<String> = on.iter().map(|name| format!("[{name}]")).collect();
-                client.set_dependencies(Kind::Group, group, &Dependencies { expression: providers.join(" and ") })
-            }
+            Request::Depend { group, on } => client.add_dependency(Kind::Group, group, &on[0]),
             Request::Rule { name, rule_type, .. } => {
                 let rule_type =
                     serde_json::from_value(json!(rule_type)).expect("the parser accepts only the API's rule types");
@@ -200,11 +203,18 @@ impl ScenarioCluster {
             Fault::Site { site, fault } => self.inject_site_fault(site, fault).await,
             Fault::RepairLinks => self.restore_links().await,
             Fault::Storage { nodes, cut } => self.set_storage_cut(nodes, *cut).await,
+            Fault::Witness { cut } => self.set_storage_cut(&self.nodes.clone(), *cut).await,
             Fault::Heal => {
                 self.restore_links().await?;
                 self.set_storage_cut(&self.nodes.clone(), false).await
             }
             Fault::Fail(name) => self.create_trigger(name, behaviour::FAIL_FILE),
+            Fault::FailPermanently(name) => {
+                behaviour::update(self.folder_of(name)?, |behaviours| {
+                    behaviours.change(&[], |current| current.fail_online = u32::MAX);
+                })?;
+                if self.is_running(name)? { self.create_trigger(name, behaviour::FAIL_FILE) } else { Ok(()) }
+            }
             Fault::Crash(name) => self.create_trigger(name, behaviour::CRASH_FILE),
             Fault::KillMonitor(name) => self.kill_monitor_of(name).await,
             Fault::OwnWitness { .. } => Err(anyhow!(super::unsupported_steps::NO_OWN_WITNESS)),
@@ -251,10 +261,15 @@ impl ScenarioCluster {
         self.resources.get(resource).with_context(|| format!("there is no resource '{resource}'"))
     }
 
+    fn is_running(&self, resource: &str) -> Result<bool> {
+        let folder = self.folder_of(resource)?;
+        Ok(self.nodes.iter().any(|node| behaviour::is_running_on(folder, node).unwrap_or(false)))
+    }
+
     /// Creates a file on which a running stand-in acts at its next LooksAlive.
     fn create_trigger(&self, resource: &str, file: &str) -> Result<()> {
         let folder = self.folder_of(resource)?;
-        if !self.nodes.iter().any(|node| behaviour::is_running_on(folder, node).unwrap_or(false)) {
+        if !self.is_running(resource)? {
             bail!("'{resource}' does not run anywhere, so it cannot fail");
         }
         Ok(std::fs::write(folder.join(file), "")?)
@@ -323,6 +338,7 @@ impl ScenarioCluster {
         let to_call = |node: &String| match fault {
             ServiceFault::Kill => lab.lab_node_action(node, NodeAction::Kill),
             ServiceFault::Freeze => lab.lab_node_action(node, NodeAction::Freeze),
+            ServiceFault::KillService | ServiceFault::FreezeService => unreachable!("unsupported_steps refuses these"),
             ServiceFault::Thaw => lab.lab_node_action(node, NodeAction::Thaw),
             ServiceFault::Stop => lab.lab_node_action(node, NodeAction::Stop),
             ServiceFault::Start | ServiceFault::ForceQuorum | ServiceFault::PreventQuorum => {

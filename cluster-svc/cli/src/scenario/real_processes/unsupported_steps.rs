@@ -2,7 +2,7 @@
 
 use cluster_api::Millis;
 use cluster_sim::scenario::Failure;
-use cluster_sim::scenario::script::{Action, Condition, Fault, Moment, Script, Setup, StepKind};
+use cluster_sim::scenario::script::{Action, Condition, Fault, Moment, Script, ServiceFault, Setup, StepKind};
 
 /// Longest wait of a single step, since real processes wait in real time.
 const MAX_WAIT: Millis = Millis(600_000);
@@ -51,6 +51,10 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         StepKind::Setup(Setup::OwnWitness(_))
         | StepKind::Action(Action::Fault(Fault::OwnWitness { .. }))
         | StepKind::Expect(Condition::Broken { .. }) => Some(NO_OWN_WITNESS.into()),
+        StepKind::Action(Action::Fault(Fault::Service {
+            kind: ServiceFault::KillService | ServiceFault::FreezeService,
+            ..
+        })) => Some("a lab kills and freezes whole nodes only; run it in virtual time (without --real)".into()),
         StepKind::Advance(Moment::At(span) | Moment::After(span)) => too_long(*span),
         StepKind::Until { timeout: within, .. } => too_long(*within),
         StepKind::Setup(Setup::Nodes { .. } | Setup::Group { .. } | Setup::Resource { .. } | Setup::Device { .. })

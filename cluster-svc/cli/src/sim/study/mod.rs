@@ -21,7 +21,7 @@ use cluster_sim::study::{Row, Seeds, Setting, Study, Summary};
 use self::row_files::ResultFiles;
 use self::workers::Workers;
 use super::progress_bar::Progress;
-use super::{cpu_time, load_source};
+use super::{EXIT_FAILED, cpu_time, load_source};
 use crate::args::{self, Availability, Merge, StudyRuns};
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
 use crate::output::write_text;
@@ -57,12 +57,9 @@ pub(super) fn availability(options: &Availability, is_json: bool, out: &mut dyn 
         command.extend([flag.to_owned(), rate.mtbf_s.to_string(), rate.mttr_s.to_string()]);
         rate
     });
-    let timing = options.timing.unwrap_or_default();
-    let switches = [
-        ("--no-dynamic", options.no_dynamic),
-        ("--no-skip", options.no_skip),
-        ("--timing=real", timing == Timing::Real),
-    ];
+    let timing = options.timing.unwrap_or(Timing::Real);
+    let switches =
+        [("--no-dynamic", options.no_dynamic), ("--no-skip", options.no_skip), ("--timing=lab", timing == Timing::Lab)];
     command.extend(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
     let duration = Millis(options.minutes * 60_000);
     let plan = Plan {
@@ -104,7 +101,9 @@ pub(super) fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Resu
     let groups = rows.iter().flat_map(|row| &row.groups).map(|group| group.name.clone()).collect();
     let mut files = ResultFiles::create(&options.outputs, groups)?;
     rows.iter().try_for_each(|row| files.write_row(row))?;
-    finish(&rows, files, is_json, out).map(|()| 0)
+    finish(&rows, files, is_json, out)?;
+    let is_complete = rows.len() as u64 == rows[0].total;
+    Ok(if is_complete { exit_code(&rows) } else { EXIT_FAILED })
 }
 
 fn check_outputs(input: &std::path::Path, outputs: &args::StudyOutputs) -> Result<()> {
@@ -133,7 +132,8 @@ impl Replay {
 }
 
 fn run(study: Study, replay: &Replay, options: &StudyRuns, is_json: bool, out: &mut dyn Write) -> Result<u8> {
-    let count = options.shard.run_count(study.total());
+    let runs = options.shard.runs(study.total());
+    let count = runs.end - runs.start;
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get) as u64;
     let threads = options.threads.unwrap_or_else(cores).min(count);
     check_size(&study, count, threads, options.max_hours)?;
@@ -161,7 +161,11 @@ fn run(study: Study, replay: &Replay, options: &StudyRuns, is_json: bool, out: &
     if (rows.len() as u64) < count {
         bail!("the simulator panicked in a run, which is a bug in Wolfden; the rows that were finished are kept");
     }
-    Ok(0)
+    Ok(exit_code(&rows))
+}
+
+fn exit_code(rows: &[Row]) -> u8 {
+    if rows.iter().any(|row| row.failure.is_some()) { EXIT_FAILED } else { 0 }
 }
 
 /// Refuses a study that is too large.

@@ -41,13 +41,15 @@ impl Workers {
             [install(SignalKind::interrupt())?, install(SignalKind::terminate())?]
         };
         let (sender, results) = mpsc::channel(QUEUE_LENGTH);
-        let (count, next) = (shard.run_count(study.total()), Arc::new(AtomicU64::new(0)));
+        let std::ops::Range { start, end } = shard.runs(study.total());
+        let next = Arc::new(AtomicU64::new(0));
         for _ in 0..threads {
             let (study, next, sender) = (Arc::clone(&study), Arc::clone(&next), sender.clone());
             let work = move || {
                 loop {
                     let position = next.fetch_add(1, Ordering::Relaxed);
-                    if position >= count || sender.blocking_send((position, study.run(shard.run(position)))).is_err() {
+                    if position >= end - start || sender.blocking_send((position, study.run(start + position))).is_err()
+                    {
                         return;
                     }
                 }

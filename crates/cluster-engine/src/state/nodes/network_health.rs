@@ -131,6 +131,15 @@ impl ClusterState {
         self.lost_links.contains(&(a.min(b), a.max(b), network.id))
     }
 
+    /// Whether a node's cables are pulled on all of its networks that admit clients. If none does, all of its networks count.
+    #[must_use]
+    pub fn is_cut_off_from_clients(&self, node: NodeId, is_pulled: impl Fn(Guid) -> bool) -> bool {
+        let networks = || self.config.networks.iter().filter(|network| network.has_node(node));
+        let has_client_network = networks().any(Network::is_open_to_clients);
+        let mut used = networks().filter(|network| network.is_open_to_clients() || !has_client_network).peekable();
+        used.peek().is_some() && used.all(|network| is_pulled(network.id))
+    }
+
     fn is_disconnected(&self, network: &Network, node: NodeId) -> bool {
         self.disconnected.contains(&(node, network.id))
     }

@@ -153,6 +153,9 @@ pub(super) fn parse_fail(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     if tokens.is_at_end() {
         return Ok(StepKind::Action(Action::Fault(Fault::Fail(resource))));
     }
+    if tokens.accept("permanently") {
+        return Ok(fault_step(Fault::FailPermanently(resource)));
+    }
     tokens.expect_keyword("on")?;
     tokens.expect_keyword("request")?;
     let from = if tokens.accept("from") { Some(tokens.node(symbols)?) } else { None };
@@ -182,11 +185,23 @@ pub(super) fn parse_kill(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     if tokens.accept("site") {
         return sites::parse_power(tokens, symbols, false);
     }
+    if tokens.accept("service") {
+        tokens.expect_keyword("of")?;
+        return parse_service_fault(tokens, symbols, ServiceFault::KillService);
+    }
     if !tokens.accept("monitor") {
         return parse_service_fault(tokens, symbols, ServiceFault::Kill);
     }
     tokens.expect_keyword("of")?;
     Ok(fault_step(Fault::KillMonitor(tokens.resource(symbols)?)))
+}
+
+pub(super) fn parse_freeze(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
+    if tokens.accept("service") {
+        tokens.expect_keyword("of")?;
+        return parse_service_fault(tokens, symbols, ServiceFault::FreezeService);
+    }
+    parse_service_fault(tokens, symbols, ServiceFault::Freeze)
 }
 
 pub(super) fn parse_start(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
@@ -221,6 +236,9 @@ fn fault_step(fault: Fault) -> StepKind {
 pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -> ParseResult {
     if !cut && tokens.accept("all") {
         return Ok(fault_step(Fault::RepairLinks));
+    }
+    if tokens.accept("witness") {
+        return Ok(fault_step(Fault::Witness { cut }));
     }
     if tokens.accept("storage") {
         if !cut && tokens.is_at_end() {

@@ -1,15 +1,12 @@
 //! Parses the lines that build the cluster before `begin`.
 
-use cluster_api::{Millis, Witness};
+use cluster_api::Witness;
 use cluster_engine::NetworkLayout;
 
-use super::super::script::{DEFAULT_SEED, Setup, StepKind};
+use super::super::script::{DEFAULT_SEED, MAX_DEVICE_INTERVAL, Setup, StepKind};
 use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens, parse_time_of_day};
 use super::{MAX_SCRIPT_NETWORKS, MAX_SCRIPT_NODES, ParseResult, property_values};
-
-/// The longest interval of a disk, and the longest delay of a share (reference 07.5).
-const MAX_DEVICE_INTERVAL: Millis = Millis(60_000);
 
 pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     if !symbols.nodes.is_empty() {

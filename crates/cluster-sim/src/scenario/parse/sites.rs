@@ -44,7 +44,7 @@ pub(super) fn parse_power(tokens: &mut Tokens, symbols: &SymbolTable, is_on: boo
     Ok(fault_step(site, SiteFault::Power { is_on, nodes }))
 }
 
-/// Parses what follows `cut site` or `mend site`.
+/// Parses what follows `cut site` or `restore site`.
 pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -> ParseResult {
     let site = parse_known_site(tokens, symbols)?;
     let other = if tokens.is_at_end() { None } else { Some(parse_known_site(tokens, symbols)?) };

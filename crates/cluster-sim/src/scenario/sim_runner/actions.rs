@@ -125,9 +125,11 @@ impl SimRunner {
             .or_else(|_| self.find_resource(name).map(Object::Resource))
             .or_else(|_| self.find_node(name).map(Object::Node))
             .or_else(|_| self.find_network(name).map(Object::Network))
+            .map_err(|_| SimError::NotFound { noun: "group, resource, node or network", name: name.to_owned() })
     }
 
     /// Applies a fault to the world.
+    #[expect(clippy::too_many_lines, reason = "one arm for each fault")]
     pub(super) fn apply_fault(&mut self, fault: &Fault) -> Result<(), SimError> {
         match fault {
             Fault::Service { kind, nodes } => {
@@ -184,9 +186,16 @@ impl SimRunner {
                     self.world()?.cut_storage(node, *cut);
                 }
             }
+            Fault::Witness { cut } => {
+                let witness = self.newest_state()?.quorum_resource().map(|resource| resource.id);
+                let world = self.world()?;
+                let device = witness.and_then(|id| world.devices.get_mut(&id)).ok_or(SimError::NoWitness)?;
+                device.is_broken = *cut;
+            }
             Fault::Heal => {
                 let world = self.world()?;
                 world.repair_links();
+                world.devices.values_mut().for_each(|device| device.is_broken = false);
                 let all: Vec<NodeId> = world.machines.keys().copied().collect();
                 all.into_iter().for_each(|node| world.cut_storage(node, false));
             }
@@ -202,6 +211,15 @@ impl SimRunner {
                 if !self.world()?.fail_resource(resource) {
                     return Err(SimError::ResourceNotRunning { resource: name.clone() });
                 }
+            }
+            Fault::FailPermanently(name) => {
+                let resource = self.find_resource(name)?;
+                let world = self.world()?;
+                if world.hosted.contains(&resource) {
+                    return Err(SimError::HasLibrary { resource: name.clone() });
+                }
+                world.change_behaviour(resource, &[], |behaviour| behaviour.fail_online = u32::MAX);
+                world.fail_resource(resource);
             }
             Fault::EntryPoint { resource, .. } => {
                 return Err(SimError::NoEntryPoints { resource: resource.clone() });
@@ -239,6 +257,8 @@ impl SimRunner {
         match kind {
             ServiceFault::Kill => world.kill(node),
             ServiceFault::Freeze => world.freeze(node),
+            ServiceFault::KillService => world.kill_service(node),
+            ServiceFault::FreezeService => world.freeze_service(node),
             ServiceFault::Thaw => world.thaw(node),
             ServiceFault::Start => world.start(node),
             ServiceFault::Stop => world.stop(node),

@@ -5,7 +5,6 @@ use cluster_engine::state::{ClusterState, NodeState};
 
 use super::SimRunner;
 use super::error::Mismatch;
-use super::settled;
 use crate::scenario::script::Condition;
 use crate::world::World;
 
@@ -16,7 +15,7 @@ impl SimRunner {
         match condition {
             Condition::Broken { invariant } => self.check_broken(invariant),
             Condition::File { .. } => Err(Mismatch::NoFiles),
-            Condition::Settled => self.check_settled(world),
+            Condition::Settled => world.pending().map_or(Ok(()), |pending| Err(Mismatch::NotSettled(pending))),
             Condition::Event { id, at, times } => {
                 let count = self.transcript.count_events(*id, at.as_deref());
                 let holds = times.map_or(count > 0, |times| count == times);
@@ -107,7 +106,7 @@ fn witness_host(state: &ClusterState) -> Option<String> {
 }
 
 fn quorate_state(world: &World) -> Result<&ClusterState, Mismatch> {
-    settled::quorate_state(world).ok_or(Mismatch::NoQuorum)
+    world.quorate_state().ok_or(Mismatch::NoQuorum)
 }
 
 fn check_state(state: &ClusterState, name: &str, expected: &str, on: Option<&str>) -> Result<(), Mismatch> {

@@ -7,6 +7,7 @@ use super::MAX_STEPS;
 use crate::invariants::Violation;
 use crate::scenario::runner::describe_error;
 use crate::scenario::script::WriteOutcome;
+use crate::world::settle::Pending;
 
 /// The error of a [`SimRunner`](super::SimRunner). Its text continues the line of the step that failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,6 +43,10 @@ pub enum SimError {
     NoLibraryHost,
     #[error("'{resource}' has no library and so no entry points; write e.g. '{resource} fails online'")]
     NoEntryPoints { resource: String },
+    #[error("'{resource}' has a library; write 'fault RESOURCE Online fail CODE' and then 'fail RESOURCE'")]
+    HasLibrary { resource: String },
+    #[error("the cluster has no witness")]
+    NoWitness,
     #[error("'{resource}' does not run anywhere, so it cannot fail")]
     ResourceNotRunning { resource: String },
     #[error("'{resource}' is not open on its owner, so it has no monitor there; wait until it is Online")]
@@ -73,11 +78,8 @@ pub enum Mismatch {
     ObjectDeleted { name: String },
     #[error("there is no network '{name}' any more")]
     NetworkDeleted { name: String },
-    /// The cluster has not settled; `activity` describes one thing that is in progress.
-    #[error("{activity}")]
-    InProgress { activity: String },
-    #[error("the last thing happened {} ms ago", .quiet.0)]
-    RecentlyActive { quiet: Millis },
+    #[error("{0}")]
+    NotSettled(Pending),
     #[error("event {id} was logged {count} time(s)")]
     EventCount { id: u32, count: usize },
     #[error("there was no step {}", .0.as_str())]
@@ -98,7 +100,7 @@ pub enum Mismatch {
     NodeLacksQuorum { node: String },
     #[error("{node} runs {}", join_or(.resources, "nothing"))]
     Running { node: String, resources: Vec<String> },
-    #[error("it was online nowhere for {total_ms} ms")]
+    #[error("it was unavailable for {total_ms} ms")]
     Outage { total_ms: u64 },
     #[error("outages are measured from 'begin' on, for your own groups that have resources")]
     OutageNotMeasured,

@@ -1,6 +1,7 @@
 //! The sites of a scenario in the simulated world.
 
 use cluster_api::NodeId;
+use cluster_api::link::LinkQuality;
 use cluster_api::object::Object;
 use cluster_engine::Topology;
 use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
@@ -38,12 +39,17 @@ impl SimRunner {
     }
 
     pub(super) fn apply_site_fault(&mut self, site: &str, fault: &SiteFault) -> Result<(), SimError> {
+        let has_begun = self.started_at().is_some();
         let world = self.world()?;
         match fault {
             SiteFault::Power { is_on: true, .. } => world.start_site(site),
             SiteFault::Power { is_on: false, .. } => world.kill_site(site),
             SiteFault::Cut { other, cut, .. } => world.cut_site(site, other.as_deref(), *cut),
-            SiteFault::Distance { other, quality } => world.sites.set_quality(site, other, *quality),
+            SiteFault::Distance { other, quality } if has_begun => world.sites.set_quality(site, other, *quality),
+            SiteFault::Distance { other, quality } => {
+                world.sites.set_quality(site, other, LinkQuality { loss_ppm: 0, ..*quality });
+                self.initial_links.push((site.to_owned(), other.clone(), *quality));
+            }
         }
         Ok(())
     }
