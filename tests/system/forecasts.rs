@@ -360,9 +360,6 @@ impl Trial<'_> {
         let explained: Value = serde_json::from_str(&self.cli(&["quorum", "explain", "--json"])).expect("JSON");
         let mut failures = explained["Failures"].as_array().into_iter().flatten();
         assert!(failures.any(|row| row["Fails"][0] == "n2" && row["Outcome"] == "Stops"), "{explained}");
-        let sweep: Value = serde_json::from_str(&self.cli(&["sim", "sweep", "--json"])).expect("JSON");
-        let mut cases = sweep["cases"].as_array().into_iter().flatten();
-        assert!(cases.any(|case| case["faults"][0] == "kill n2" && case["after"]["quorum"] == false), "{sweep}");
         let text = self.cli(&["what-if", "kill", "n2", "--runs", "2"]);
         assert!(text.contains("quorum is lost") && text.contains("The link between n1 and n3 is cut."), "{text}");
         assert!(self.cli(&["what-if", "kill n9"]).contains("n9"));

@@ -65,18 +65,19 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
     check("node properties n3 FaultDomain", 0, "Site:B");
     check("lab kill-site X", 1, "the lab has no site 'X'; its sites are A, B, C");
     check("lab link A B --loss 100%", 2, "cut the link");
-    check("quorum advise", 0, "Losing site A stops the cluster.");
-    check("quorum advise --witness-site A", 2, "this cluster has no witness");
+    check("validate", 0, "Losing site A stops the cluster.");
+    check("validate --witness-site A", 2, "this cluster has no witness");
     let example = artifacts::root().join("examples/scenarios/sites-witness-falls-with-its-site.scenario");
-    for command in ["quorum advise", "validate"] {
-        let misspelt = format!("{command} {} --witness-site Aa", example.display());
-        check(&misspelt, 0, "site 'Aa' has no nodes, so it counts as apart from 'A' and 'B'.");
-    }
+    let misspelt = format!("validate {} --witness-site Aa", example.display());
+    check(&misspelt, 0, "site 'Aa' has no nodes, so it counts as apart from 'A' and 'B'.");
     let (finding, page) = ("kill site A: the cluster loses quorum.", test_dir.path().join("report.html"));
     check(&format!("validate --html {}", page.display()), 0, &format!("Warning: {finding}"));
     assert!(std::fs::read_to_string(&page).expect("a page").contains(&format!("Warning</span> {finding}")));
-    check("validate --json", 0, r#""Outcome": "Warning""#);
-    check("quorum advise --json", 0, r#""IsCurrent": true"#);
+    let (code, json) = run("validate --details --json");
+    assert!(
+        code == Some(0) && json.contains(r#""Outcome": "Warning""#) && json.contains(r#""IsCurrent": true"#),
+        "{json}"
+    );
 
     check("lab link A B --latency 150ms", 0, "");
     let started_at = Instant::now();

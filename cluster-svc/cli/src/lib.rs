@@ -36,7 +36,7 @@ use cluster_view::RefusalBody;
 
 use self::args::{Cluster, Command, Common};
 use self::commands::start_machines::LocalNode;
-use self::commands::{examine, lab_lifecycle};
+use self::commands::{lab_lifecycle, validate};
 use self::error::{CliError, EXIT_USAGE, PathContext, error_text, exit_code, output_closed};
 use self::session::Session;
 
@@ -201,7 +201,7 @@ fn run(cluster: Cluster) -> ExitCode {
         Command::Scenario(verb) => {
             finish_with_code(scenario::run(&verb, common.json, &mut std::io::stdout().lock()), common.json)
         }
-        Command::Sim(options) if sim::live_sweep(&options).is_none() => {
+        Command::Sim(options) => {
             let (mut out, mut err) = (std::io::stdout().lock(), std::io::stderr());
             finish_with_code(sim::run(&options, common.json, &mut out, &mut err), common.json)
         }
@@ -211,16 +211,12 @@ fn run(cluster: Cluster) -> ExitCode {
                 common.json,
             )
         }
-        Command::Quorum(args::Quorum::Advise(options)) if options.file.is_some() => {
-            finish(examine::advise_file(&options, common.json), common.json)
+        Command::Validate(options) if !options.examined.is_live() => {
+            finish(validate::run_offline(&options, common.json, &mut std::io::stdout().lock()), common.json)
         }
-        Command::Validate(options) if options.examined.file.is_some() => {
-            finish(examine::validate_file(&options, common.json), common.json)
+        Command::WhatIf(options) if options.file().is_some() => {
+            finish(commands::what_if::run_offline(&options, common.json, &mut std::io::stdout().lock()), common.json)
         }
-        Command::Quorum(args::Quorum::Explore(options)) => finish_with_code(
-            commands::quorum::explore::run(&options, common.json, &mut std::io::stdout().lock()),
-            common.json,
-        ),
         command => {
             let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime,
@@ -280,10 +276,8 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Quorum(args::Quorum::Show) => commands::quorum::show(session).await,
         Command::Quorum(args::Quorum::Set(options)) => commands::quorum::set(session, options).await,
         Command::Quorum(args::Quorum::Explain(options)) => commands::quorum::explain(session, &options).await,
-        Command::Quorum(args::Quorum::Advise(options)) => examine::advise_live(session, &options).await,
-        Command::Validate(options) => examine::validate_live(session, &options).await,
+        Command::Validate(options) => validate::run_live(session, &options).await,
         Command::WhatIf(options) => commands::what_if::run(session, options).await,
-        Command::Sim(options) => sim::run_live(session, &options).await,
         Command::Names => commands::cluster_wide::list_network_names(session).await,
         Command::Properties(options) => {
             commands::objects::properties(session, Kind::Cluster, "", &options.values).await
@@ -315,7 +309,6 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         }
         Command::RotateSecret { leave_out } => commands::token::rotate_secret(session, leave_out).await,
         Command::Start(_) => commands::lab::start_cluster(session).await,
-        Command::Quorum(args::Quorum::Explore(_)) => Ok(()),
         Command::Dll(args::Dll::Findings) => dll::findings::findings(session).await,
         Command::Dll(args::Dll::Verifier(options)) => dll::findings::verifier(session, &options).await,
         Command::Dll(args::Dll::Guard(options)) => dll::findings::guard(session, &options).await,
@@ -330,6 +323,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         | Command::Repair(_)
         | Command::Arbitration(_)
         | Command::Scenario(_)
+        | Command::Sim(_)
         | Command::Pwsh(_)
         | Command::Completions { .. }
         | Command::Manual { .. } => Ok(()),

@@ -58,8 +58,8 @@ fn arguments_are_parsed() {
         }),
         (&["sim", "--kind", "gentle"], Err(clap::error::ErrorKind::ValueValidation)),
         (&["sim", "--shrink", "--trace"], Err(clap::error::ErrorKind::ArgumentConflict)),
-        (&["sim", "--seed", "1", "sweep", "a"], Err(clap::error::ErrorKind::ArgumentConflict)),
-        (&["sim", "sweep", "a", "b"], Err(clap::error::ErrorKind::UnknownArgument)),
+        (&["sim", "--seed", "1", "study", "a"], Err(clap::error::ErrorKind::ArgumentConflict)),
+        (&["validate", "a", "b"], Err(clap::error::ErrorKind::UnknownArgument)),
         (&["sim", "availability", "--node", "5"], Err(clap::error::ErrorKind::WrongNumberOfValues)),
         (&["sim", "--count", "0"], Err(clap::error::ErrorKind::ValueValidation)),
         (&["sim", "--count", "1000001"], Err(clap::error::ErrorKind::ValueValidation)),
@@ -205,19 +205,52 @@ fn many_storms_take_one_line_each() {
     assert_eq!(out.lines().count(), 2 + 1, "{out}");
 }
 
+/// Runs `cluster validate` or `cluster what-if` without a cluster.
+fn offline_command(line: &[&str]) -> Result<String> {
+    let cluster = Cluster::try_parse_from(["cluster"].iter().chain(line)).expect("a valid command line");
+    let mut out = Vec::new();
+    match cluster.command {
+        Command::Validate(options) => crate::commands::validate::run_offline(&options, cluster.common.json, &mut out)?,
+        Command::WhatIf(options) => crate::commands::what_if::run_offline(&options, cluster.common.json, &mut out)?,
+        other => panic!("read as {other:?}"),
+    }
+    Ok(String::from_utf8(out).expect("text"))
+}
+
+#[test]
+fn validate_prints_details_on_request() {
+    let validate = |more: &[&str]| {
+        offline_command(&[&["validate", "--nodes", "3", "--model", "node-majority"], more].concat()).expect("it passes")
+    };
+    let plain = validate(&[]);
+    let detailed = validate(&["--details", "--no-dynamic"]);
+    for part in ["fail App permanently", " (now) ", "3 nodes, NodeMajority, dynamic quorum off"] {
+        assert!(detailed.contains(part) && !plain.contains(part), "{part}: {detailed}");
+    }
+    let json: serde_json::Value = serde_json::from_str(&validate(&["--pairs", "--json"])).expect("JSON");
+    // 3 kills, 3 freezes, 3 cables, 3 links, 1 resource, and all pairs.
+    assert_eq!(json["Faults"]["cases"].as_array().map(Vec::len), Some(13 + 78));
+}
+
+#[test]
+fn what_if_answers_for_a_file() {
+    let text = "nodes 2\ngroup DB on n1\nresource SQL in DB\nonline DB\nSQL takes 6s offline\nbegin\n";
+    let folder = temp_dir_with(&[("my cluster", text.as_bytes())]);
+    let path = folder.path().join("my cluster").display().to_string();
+    let answer = offline_command(&["what-if", &path, "move DB", "--runs", "2"]).expect("a forecast");
+    assert!(answer.contains("DB goes to n2 and is away for 6.0 s"), "{answer}");
+    for (line, part) in
+        [(&["what-if", "absent.toml", "kill n1"][..], "absent.toml"), (&["what-if", &path], "say what happens")]
+    {
+        let error = offline_command(line).expect_err("it is refused");
+        assert!(error.to_string().contains(part), "{error}");
+    }
+}
+
 #[test]
 fn experiments_print_tables_and_json() {
-    let folder = temp_dir_with(&[("two", PASSING.replace("nodes 1", "nodes 2").as_bytes()), ("plot", b"")]);
+    let folder = temp_dir_with(&[("plot", b"")]);
     let path = |name: &str| folder.path().join(name).display().to_string();
-    let (code, table, _) = sim_command(&["sweep", &path("two")]).expect("the command runs");
-    assert!(code == 0 && table.starts_with("FAULT") && table.contains("kill n1"), "{table}");
-    let (_, json, _) = sim_command(&["sweep", &path("two"), "--pairs", "--json"]).expect("the command runs");
-    let object: serde_json::Value = serde_json::from_str(&json).expect("JSON");
-    // 2 kills, 2 freezes, 2 cables, 1 link, 1 resource, and all pairs.
-    assert_eq!(object["cases"].as_array().map(Vec::len), Some(8 + 28));
-    let error = sim_command(&["sweep", &path("absent")]).expect_err("there is no such file");
-    assert!(error.to_string().contains("absent"), "{error}");
-
     let line = ["availability", "--nodes", "2", "--seeds", "1", "--minutes", "2", "--svg", &path("plot")];
     let (_, table, _) = sim_command(&line).expect("the command runs");
     // Each node is down a quarter of the time, so both are for 1/16 of a year.

@@ -46,11 +46,16 @@ fn a_registry_export_becomes_a_cluster() {
     let state = build_cluster(&imported.document).unwrap_or_else(|problems| panic!("{problems:#?}"));
     assert!(state.resources.values().all(|r| r.state == ResourceState::Online));
 
-    let sweep = sweep::sweep(&state, 1, false, &mut |_, _| {}).expect("a cluster that can be swept");
+    let sweep = sweep::Sweep::run(
+        &sweep::Source::State(Box::new(state)),
+        1,
+        sweep::Options { resources: true, ..Default::default() },
+    )
+    .expect("a cluster that can be swept");
     assert_eq!(
         sweep.cases.len(),
-        3 + 3 + 3 + 1 + 17 + 3,
-        "nodes killed and cut off, storage paths, the witness, resources, links"
+        3 * 3 + 3 + 1 + 17 + 3,
+        "nodes killed, frozen and unplugged, storage paths, the witness, resources, links"
     );
     assert!(sweep.cases.iter().all(|case| case.after.quorum), "{}", sweep.table());
     let after = |fault: &str, group: &str| {

@@ -41,7 +41,12 @@ fn only_the_address_of_the_owners_subnet_is_online() {
 #[test]
 fn role_survives_the_loss_of_any_node() {
     let state = build(&import(AVAILABILITY_GROUP).document);
-    let sweep = sweep::sweep(&state, 1, false, &mut |_, _| {}).expect("a cluster that can be swept");
+    let sweep = sweep::Sweep::run(
+        &sweep::Source::State(Box::new(state)),
+        1,
+        sweep::Options { resources: true, ..Default::default() },
+    )
+    .expect("a cluster that can be swept");
     // The cases of the three nodes come first.
     for case in &sweep.cases[..3] {
         let role = case.after.groups.iter().find(|group| group.name == "Orders").expect("listed");

@@ -4,7 +4,11 @@
 //! outcome is what is online where, whether there is quorum, and how long each group was unavailable. The source
 //! cluster is not affected.
 
+use std::collections::VecDeque;
+
 use cluster_api::{Guid, WindowsVersion};
+use cluster_engine::quorum::Model;
+use cluster_engine::state::properties::Timing;
 use cluster_engine::state::{ClusterState, NodeState, limits};
 use cluster_view::simulation::Conditions;
 use serde::Serialize;
@@ -22,8 +26,6 @@ use crate::world::outages::GroupOutage;
 const MAX_LISTED_MEMBERS: usize = 8;
 /// With more nodes or sites than this, single links are not cut: their number grows with the square.
 pub const MAX_NODES_FOR_LINKS: usize = 8;
-/// A cluster with more single faults is copied for each case: building it line by line would take far longer.
-const MAX_FAULTS_FOR_NEW_WORLDS: usize = 64;
 /// Most nodes that a sweep takes: as many as a cluster can have.
 pub const MAX_NODES: usize = limits::NODES;
 /// Most resources: each fails once, and the whole cluster is simulated for it.
@@ -49,6 +51,32 @@ impl Source {
     /// When the file cannot be parsed.
     pub fn from_scenario(text: &str, windows: Option<WindowsVersion>) -> Result<Source, Vec<Failure>> {
         parse_setup(text, windows).map(Source::Script)
+    }
+
+    /// A cluster of this size and quorum model, with one role.
+    ///
+    /// # Errors
+    /// If a cluster cannot have that many nodes.
+    pub fn from_model(
+        nodes: u32,
+        model: Model,
+        timing: Timing,
+        has_dynamic_quorum: bool,
+    ) -> Result<Source, SweepError> {
+        let timing = match timing {
+            Timing::Lab => "lab",
+            Timing::Real => "real",
+        };
+        let quorum = match model {
+            Model::NodeMajority => "",
+            Model::NodeAndDiskMajority => "disk Witness\nquorum node and disk Witness",
+            Model::NodeAndFileShareMajority => "share Witness\nquorum node and share Witness",
+            Model::DiskOnly => "disk Witness\nquorum disk only Witness",
+        };
+        let dynamic = if has_dynamic_quorum { "" } else { "dynamic quorum off" };
+        let role = "group Role on n1\nresource App in Role\nonline Role";
+        let text = format!("nodes {nodes} timing {timing}\n{quorum}\n{dynamic}\n{role}\nbegin\n");
+        Source::from_scenario(&text, None).map_err(SweepError::Setup)
     }
 
     /// A copy of the cluster that has settled, or has had ten minutes to do so.
@@ -150,7 +178,9 @@ pub enum SweepError {
     /// No node is up.
     #[error("no node of the cluster is up, so there is nothing to test; start it first")]
     NoNodeUp,
-    #[error("a sweep takes at most {limit} {noun}, this cluster has {found}; sweep a smaller copy as a scenario file")]
+    #[error(
+        "at most {limit} {noun} can be simulated, and this cluster has {found}; describe a smaller one in a scenario file"
+    )]
     TooMany {
         noun: &'static str,
         limit: usize,
@@ -213,73 +243,20 @@ pub struct Sweep {
     pub before: ClusterStatus,
     /// Single faults first, then pairs, then sequences.
     pub cases: Vec<Case>,
+    /// The cases that have not run yet: their faults, and whether they are a sequence.
+    #[serde(skip)]
+    remaining: VecDeque<(Vec<String>, bool)>,
 }
 
-/// Which combinations of faults a sweep tries beside the single ones.
+/// What a sweep tries besides the single faults of nodes, networks, storage and sites.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
+    /// The permanent failure of each resource.
+    pub resources: bool,
     /// Every two at once.
     pub pairs: bool,
     /// Every one after every other, when the cluster has settled.
     pub sequences: bool,
-}
-
-/// [`sweep_worlds`] for copies of a state.
-///
-/// # Errors
-/// When the state cannot be swept.
-pub fn sweep(
-    state: &ClusterState,
-    seed: u64,
-    pairs: bool,
-    progress: &mut dyn FnMut(usize, usize),
-) -> Result<Sweep, SweepError> {
-    let source = Source::State(Box::new(state.clone()));
-    sweep_worlds(&|| source.world(seed), Options { pairs, sequences: false }, progress)
-}
-
-/// Tries every case in a world of its own. `new_world` makes the same settled world each time, as [`Source::world`] does.
-/// `progress` receives (cases done, total cases).
-///
-/// # Errors
-/// Those of `new_world`.
-pub fn sweep_worlds(
-    new_world: &dyn Fn() -> Result<World, SweepError>,
-    options: Options,
-    progress: &mut dyn FnMut(usize, usize),
-) -> Result<Sweep, SweepError> {
-    let world = new_world()?;
-    let before = cluster_status(&world);
-    let faults: Vec<String> = single_faults(&world).into_iter().map(|(_, line)| line).collect();
-    let mut cases: Vec<(Vec<&String>, bool)> = faults.iter().map(|fault| (vec![fault], false)).collect();
-    if options.pairs {
-        cases.extend(pairs(&faults).map(|(first, second)| (vec![first, second], false)));
-    }
-    if options.sequences {
-        for first in &faults {
-            cases.extend(faults.iter().filter(|other| *other != first).map(|other| (vec![first, other], true)));
-        }
-    }
-    let is_large = faults.len() > MAX_FAULTS_FOR_NEW_WORLDS;
-    let total = cases.len();
-    let mut results = Vec::with_capacity(total);
-    for (done, (faults, is_sequence)) in (1..).zip(cases) {
-        let case_world = match is_large.then(|| world.copy()).flatten() {
-            Some(mut copy) => {
-                let _ = copy.settle();
-                copy
-            }
-            None => new_world()?,
-        };
-        match Case::run(case_world, &faults, is_sequence) {
-            Ok(case) => results.push(case),
-            // The first fault has stopped every node, so there is nothing left for the second to affect.
-            Err(ForecastError::Line { line, .. }) if line != *faults[0] => {}
-            Err(error) => return Err(error.into()),
-        }
-        progress(done, total);
-    }
-    Ok(Sweep { before, cases: results })
 }
 
 /// The state of the cluster that a scenario file describes, at its `begin`.
@@ -385,6 +362,58 @@ impl Case {
 }
 
 impl Sweep {
+    /// Plans the cases for a settled cluster, without running any.
+    #[must_use]
+    pub fn new(world: &World, options: Options) -> Sweep {
+        let mut faults = single_faults(world);
+        faults.retain(|(category, _)| options.resources || *category != Category::Resource);
+        let faults: Vec<String> = faults.into_iter().map(|(_, line)| line).collect();
+        let mut remaining: VecDeque<_> = faults.iter().map(|fault| (vec![fault.clone()], false)).collect();
+        if options.pairs {
+            remaining.extend(pairs(&faults).map(|(first, second)| (vec![first.clone(), second.clone()], false)));
+        }
+        if options.sequences {
+            for first in &faults {
+                let others = faults.iter().filter(|other| *other != first);
+                remaining.extend(others.map(|second| (vec![first.clone(), second.clone()], true)));
+            }
+        }
+        Sweep { before: cluster_status(world), cases: Vec::new(), remaining }
+    }
+
+    /// Plans and runs all cases for a cluster.
+    ///
+    /// # Errors
+    /// Those of [`Source::world`].
+    pub fn run(source: &Source, seed: u64, options: Options) -> Result<Sweep, SweepError> {
+        let mut sweep = Sweep::new(&source.world(seed)?, options);
+        while sweep.remaining() > 0 {
+            sweep.run_next(source.world(seed)?)?;
+        }
+        Ok(sweep)
+    }
+
+    /// The number of cases that have not run yet.
+    #[must_use]
+    pub fn remaining(&self) -> usize {
+        self.remaining.len()
+    }
+
+    /// Runs the next case, if there is one, in a new settled copy of the cluster.
+    ///
+    /// # Errors
+    /// If its first fault does not apply to that copy.
+    pub fn run_next(&mut self, world: World) -> Result<(), SweepError> {
+        let Some((faults, is_sequence)) = self.remaining.pop_front() else { return Ok(()) };
+        match Case::run(world, &faults, is_sequence) {
+            Ok(case) => self.cases.push(case),
+            // The first fault has stopped every node, so there is nothing left for the second to affect.
+            Err(ForecastError::Line { line, .. }) if line != faults[0] => {}
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+
     /// The table as text.
     #[must_use]
     pub fn table(&self) -> String {

@@ -4,22 +4,27 @@
 //! played on a copy. A test fails if something is broken now, or if the loss of one node takes a group down for good.
 //! Everything else that deserves attention is a warning.
 
+mod advice;
+
 use std::collections::BTreeSet;
 
 use cluster_api::link::LinkQuality;
-use cluster_engine::quorum::{ExploreError, Layout, advise};
+use cluster_engine::quorum::{Advice, ExploreError, Layout, advise};
 use cluster_engine::state::{ClusterState, HeartbeatSettings, NodeState};
 use serde::{Deserialize, Serialize};
 
 use crate::report::align_columns;
-use crate::scenario::CORE_GROUPS;
-use crate::sweep::{Case, Category, SweepError, single_faults};
+use crate::scenario::script::DEFAULT_SEED;
+use crate::scenario::{CORE_GROUPS, SimError};
+use crate::sweep::{Case, Category, Options, Source, Sweep, SweepError, single_faults};
 use crate::world::World;
 
 /// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2 (reference 07.2).
 const MIN_DETECTION_MS: u64 = 5_000;
 /// Losses that remove a healthy node more often than this, per day, get a warning: once a year.
 const MAX_FALSE_REMOVALS_PER_DAY: f64 = 1.0 / 365.0;
+/// A cluster with more single faults is copied for each case: building it line by line would take far longer.
+const MAX_FAULTS_FOR_NEW_WORLDS: usize = 100;
 const DAY_MS: f64 = 86_400_000.0;
 /// The RestartAction with which a resource's failure moves its group.
 const RESTART_AND_FAIL_OVER: u32 = 2;
@@ -67,6 +72,12 @@ pub struct Report {
     /// The worst of its tests.
     pub outcome: Outcome,
     pub tests: Vec<Test>,
+    /// What each fault does to each group.
+    #[serde(skip)]
+    pub sweep: Sweep,
+    /// The quorum configurations, ranked by their votes.
+    #[serde(skip)]
+    pub advice: Advice,
 }
 
 /// How a cluster is at present, with the names and states that clients see.
@@ -95,11 +106,17 @@ pub enum ValidationError {
 pub fn validate(
     new_world: &dyn Fn() -> Result<World, SweepError>,
     status: Option<Status>,
+    options: Options,
     progress: &mut dyn FnMut(usize, usize),
 ) -> Result<Report, ValidationError> {
-    let mut validation = Validation::new(&new_world()?, status)?;
+    let world = new_world()?;
+    let is_large = single_faults(&world).len() > MAX_FAULTS_FOR_NEW_WORLDS;
+    let snapshot = if is_large { world.snapshot() } else { None };
+    let copies = snapshot.map(|snapshot| Source::Snapshot(Box::new(snapshot)));
+    let mut validation = Validation::new(world, status, options)?;
     while !validation.is_finished() {
-        validation.play_next(new_world()?)?;
+        let world = copies.as_ref().map_or_else(new_world, |copies| copies.world(DEFAULT_SEED))?;
+        validation.play_next(world)?;
         let (done, total) = validation.progress();
         progress(done, total);
     }
@@ -113,8 +130,10 @@ pub struct Validation {
     tests: Vec<Test>,
     /// The name of a test, and a fault as a line of a scenario.
     faults: Vec<(&'static str, String)>,
-    /// Of the first faults.
-    cases: Vec<Case>,
+    sweep: Sweep,
+    advice: Advice,
+    /// The sweep of the advised configuration, or why that cannot be applied; `None` if it is the current one.
+    advised: Option<Result<Sweep, SimError>>,
 }
 
 impl Validation {
@@ -122,9 +141,11 @@ impl Validation {
     ///
     /// # Errors
     /// If no node runs, or none has a vote.
-    pub fn new(world: &World, status: Option<Status>) -> Result<Validation, ValidationError> {
+    pub fn new(copy: World, status: Option<Status>, options: Options) -> Result<Validation, ValidationError> {
+        let world = &copy;
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
         let (layout, status) = (layout_of(world, state), status.unwrap_or_else(|| status_of(state)));
+        let advice = advise(&layout)?;
         let configuration = "Cluster Configuration";
         let tests = vec![
             test("Inventory", "List Cluster Nodes", inventory(&layout)),
@@ -134,7 +155,7 @@ impl Validation {
                 "Validate Resource Status",
                 [resource_status(&status), cut_storage(world, state)].concat(),
             ),
-            test(configuration, "Validate Quorum Configuration", quorum(&layout, &status)?),
+            test(configuration, QUORUM, quorum(&layout, &status, &advice)),
             test(configuration, "Validate Failover Settings", failover_settings(state)),
             test(
                 "Network",
@@ -145,18 +166,31 @@ impl Validation {
         ];
         let faults = if state.nodes.len() > 1 { single_faults(world) } else { Vec::new() };
         let faults = faults.into_iter().filter_map(|(category, line)| Some((failover_test(category)?, line)));
-        Ok(Validation { cluster: state.config.name.clone(), tests, faults: faults.collect(), cases: Vec::new() })
+        let cluster = state.config.name.clone();
+        let sweep = Sweep::new(world, options);
+        let best = &advice.candidates[0];
+        let advised = if best.is_current {
+            None
+        } else {
+            Some(advice::reconfigure(copy, &best.layout).map(|world| Sweep::new(&world, Options::default())))
+        };
+        Ok(Validation { cluster, tests, faults: faults.collect(), sweep, advice, advised })
     }
 
     /// The number of faults that have been played, and of all.
     #[must_use]
     pub fn progress(&self) -> (usize, usize) {
-        (self.cases.len(), self.faults.len())
+        let done = self.sweeps().map(|sweep| sweep.cases.len()).sum();
+        (done, done + self.sweeps().map(Sweep::remaining).sum::<usize>())
     }
 
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.cases.len() == self.faults.len()
+        self.sweeps().all(|sweep| sweep.remaining() == 0)
+    }
+
+    fn sweeps(&self) -> impl Iterator<Item = &Sweep> {
+        std::iter::once(&self.sweep).chain(self.advised.iter().flatten())
     }
 
     /// Plays the next fault, if there is one, on a new settled copy.
@@ -164,24 +198,35 @@ impl Validation {
     /// # Errors
     /// If the fault does not apply to that copy.
     pub fn play_next(&mut self, world: World) -> Result<(), SweepError> {
-        if let Some((_, fault)) = self.faults.get(self.cases.len()) {
-            self.cases.push(Case::run(world, &[fault], false)?);
+        if self.sweep.remaining() > 0 {
+            return self.sweep.run_next(world);
+        }
+        if let Some(Ok(sweep)) = &mut self.advised {
+            match advice::reconfigure(world, &self.advice.candidates[0].layout) {
+                Ok(world) => sweep.run_next(world)?,
+                Err(error) => self.advised = Some(Err(error)),
+            }
         }
         Ok(())
     }
 
-    /// The report on what has been played.
+    /// The report, once the validation has finished.
     #[must_use]
     pub fn report(&self) -> Report {
         let mut tests = self.tests.clone();
+        if let Some(quorum) = tests.iter_mut().find(|test| test.name == QUORUM) {
+            let recommendation = advice::conclude(&self.advice, &self.sweep, self.advised.as_ref());
+            quorum.outcome = quorum.outcome.max(recommendation.outcome);
+            quorum.findings.push(recommendation);
+        }
         for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, SITE_FAILURE] {
             let severity = if name == NODE_FAILURE { Outcome::Failed } else { Outcome::Warning };
-            let own = self.faults.iter().zip(&self.cases).filter(|((test, ..), _)| *test == name);
-            let findings = own.map(|(_, case)| Finding { lines: case.faults.clone(), ..judge_case(case, severity) });
+            let own = self.sweep.cases.iter().filter(|case| self.faults.contains(&(name, case.label())));
+            let findings = own.map(|case| Finding { lines: case.faults.clone(), ..judge_case(case, severity) });
             tests.push(test("Failover", name, findings.collect()));
         }
         let outcome = tests.iter().map(|test| test.outcome).max().unwrap_or(Outcome::Success);
-        Report { cluster: self.cluster.clone(), outcome, tests }
+        Report { cluster: self.cluster.clone(), outcome, tests, sweep: self.sweep.clone(), advice: self.advice.clone() }
     }
 }
 
@@ -207,6 +252,7 @@ pub fn layout_of(world: &World, state: &ClusterState) -> Layout {
     Layout::of(state, state.quorum.witness.as_ref().and_then(|witness| world.sites.site_of_device(&witness.resource)))
 }
 
+const QUORUM: &str = "Validate Quorum Configuration";
 const NODE_FAILURE: &str = "Validate Node Failure";
 const NETWORK_FAILURE: &str = "Validate Network Failure";
 const STORAGE_FAILURE: &str = "Validate Witness Failure";
@@ -283,8 +329,7 @@ fn resource_status(status: &Status) -> Vec<Finding> {
     or_success(findings.collect(), "All resources are online.")
 }
 
-fn quorum(layout: &Layout, status: &Status) -> Result<Vec<Finding>, ExploreError> {
-    let advice = advise(layout)?;
+fn quorum(layout: &Layout, status: &Status, advice: &Advice) -> Vec<Finding> {
     let mut findings = vec![finding(Outcome::Success, format!("The quorum model is {}.", layout.model))];
     if !status.has_quorum {
         findings.push(finding(Outcome::Failed, "The cluster has no quorum; see `cluster quorum show`.".into()));
@@ -293,15 +338,13 @@ fn quorum(layout: &Layout, status: &Status) -> Result<Vec<Finding>, ExploreError
         findings.push(warning(UNKNOWN_WITNESS_SITE.into()));
     }
     findings.extend(describe_separate_witness_site(layout).map(|text| finding(Outcome::Success, text)));
-    findings.extend(advice.warnings.into_iter().map(warning));
-    let outcome = if advice.candidates[0].is_current { Outcome::Success } else { Outcome::Warning };
-    findings.push(finding(outcome, advice.recommendation.join("\n")));
-    Ok(findings)
+    findings.extend(advice.warnings.iter().cloned().map(warning));
+    findings
 }
 
 /// What to tell the user of a cluster with sites, and with a witness that is at none.
 pub const UNKNOWN_WITNESS_SITE: &str = "The witness is taken to stand apart from all nodes. If it does not, name its site on \
-     the command line: `cluster quorum advise --witness-site SITE`, or the same with `cluster validate`.";
+     the command line: `cluster validate --witness-site SITE`.";
 
 fn failover_settings(state: &ClusterState) -> Vec<Finding> {
     let mut findings = Vec::new();

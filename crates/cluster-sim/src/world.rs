@@ -323,9 +323,17 @@ impl World {
 
     /// A new id for a group or resource; counts up, so that logs are readable.
     pub fn next_guid(&mut self) -> Guid {
-        let number = self.next_guid;
-        self.next_guid += 1;
-        numbered_guid(number)
+        loop {
+            let id = numbered_guid(self.next_guid);
+            self.next_guid += 1;
+            // A world that began as a copy of a simulated one has such ids already.
+            if self
+                .newest_state()
+                .is_none_or(|state| !state.groups.contains_key(&id) && !state.resources.contains_key(&id))
+            {
+                return id;
+            }
+        }
     }
 
     // ---- faults and administration ----

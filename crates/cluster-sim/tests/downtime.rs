@@ -2,12 +2,11 @@
 
 use std::ops::Range;
 
-use cluster_sim::forecast::{self, ClusterCopy, Question};
+use cluster_sim::forecast::{self, Question};
 use cluster_sim::scenario::{self, SimRunner};
 use cluster_sim::study::{Seeds, Study};
 use cluster_sim::sweep::{self, Options, Source};
 use cluster_sim::{Replicas, validation};
-use cluster_view::simulation::Conditions;
 
 /// DB runs on n3, which is alone at its site and does not hold the witness. Heartbeats are one second apart.
 const CLUSTER: &str = "nodes 3 timing real\nsite A n1 n2\nsite B n3\nshare W at site C\nquorum node and share W\n\
@@ -36,10 +35,10 @@ fn run(setup: &str, lines: &str) -> (u64, Option<String>) {
 fn check_all_agree(role: &str, failover_s: Range<u64>) {
     let setup = format!("{CLUSTER}{role}\n");
     let source = Source::from_scenario(&format!("{setup}begin\n"), None).expect("a scenario");
-    let sweep = sweep::sweep_worlds(&|| source.world(2), Options::default(), &mut |_, _| {}).expect("a sweep");
-    let report = validation::validate(&|| source.world(3), None, &mut |_, _| {}).expect("a report").to_text();
-    let state = source.world(1).expect("a world").newest_state().expect("a state").clone();
-    let copy = ClusterCopy { state, conditions: Conditions::default() };
+    let sweep = sweep::Sweep::run(&source, 2, Options::default()).expect("a sweep");
+    let report = validation::validate(&|| source.world(3), None, Options::default(), &mut |_, _| {})
+        .expect("a report")
+        .to_text();
 
     for fault in ["kill n3", "freeze n3", "unplug n3", "kill site B", "cut storage of n3"] {
         let (expected_s, owner) = if fault.contains("storage") { (0..1, "n3") } else { (failover_s.clone(), "n2") };
@@ -62,9 +61,8 @@ fn check_all_agree(role: &str, failover_s: Range<u64>) {
         let seconds: f64 = finding.split(' ').find_map(|word| word.parse().ok()).unwrap_or(0.0);
         check("the validation", (seconds * 1_000.0) as u64);
 
-        let question = Question { setup: Vec::new(), lines: vec![fault.to_owned()], runs: Some(1) };
-        let answer = forecast::forecast_worlds(&|_| Ok(source.world(5).expect("a world")), &copy, &question)
-            .expect("a forecast");
+        let question = Question { setup: Vec::new(), lines: vec![fault.to_owned()], runs: Some(2) };
+        let answer = forecast::forecast_source(&source, &question).expect("a forecast");
         let group = answer.groups.iter().find(|group| group.name == "DB");
         check("the forecast", group.and_then(|group| group.outage.as_ref()).map_or(0, |range| range.max_ms));
         assert!(group.is_none_or(|group| group.may_end_on(Some(owner))), "{fault}: {group:?}");
@@ -120,7 +118,9 @@ fn role_keeps_serving_while_only_the_service_is_frozen() {
 fn validation_says_what_is_still_pending_at_the_time_limit() {
     let text = "nodes 3 timing real\ngroup DB on n3\nresource SQL in DB\nonline DB\nuntil DB is Online\nSQL takes 1h online\nbegin\n";
     let source = Source::from_scenario(text, None).expect("a scenario");
-    let report = validation::validate(&|| source.world(1), None, &mut |_, _| {}).expect("a report").to_text();
+    let report = validation::validate(&|| source.world(1), None, Options::default(), &mut |_, _| {})
+        .expect("a report")
+        .to_text();
     let expected = "Warning: kill n3: the cluster has not settled after 10 minutes; 'SQL' is still OnlinePending.";
     assert!(report.contains(expected), "{report}");
 }

@@ -15,11 +15,10 @@ begin
 fn sweep_reports_quorum_and_group_placement() {
     let script = format!("{}online Web\nonline Db\n", THREE_NODES.trim_end_matches("begin\n")) + "begin\n";
     let state = sweep::state_from_scenario(&script).expect("a cluster");
-    let mut progress = (0, 0);
-    let result = sweep::sweep(&state, 1, true, &mut |done, total| progress = (done, total)).expect("a sweep");
+    let options = Options { resources: true, pairs: true, sequences: false };
+    let result = Sweep::run(&Source::State(Box::new(state)), 1, options).expect("a sweep");
     // 3 kills, 3 freezes, 3 cables, 2 resources, 3 links; and all pairs of them.
     assert_eq!(result.cases.len(), 14 + 91);
-    assert_eq!(progress, (105, 105));
     assert!(result.before.quorum && result.before.members.len() == 3);
     let case = |faults: &[&str]| result.cases.iter().find(|c| c.faults == faults).expect("the case is there");
     let placement = |faults: &[&str], name: &str| {
@@ -47,7 +46,10 @@ fn sweep_rejects_invalid_clusters() {
     for node in state.nodes.values_mut() {
         node.state = cluster_engine::state::NodeState::Down;
     }
-    assert_eq!(sweep::sweep(&state, 1, false, &mut |_, _| {}), Err(SweepError::NoNodeUp));
+    assert_eq!(
+        Sweep::run(&Source::State(Box::new(state)), 1, Options { resources: true, ..Default::default() }),
+        Err(SweepError::NoNodeUp)
+    );
     assert!(sweep::state_from_scenario("nodes 99\nbegin\n").is_err());
 }
 
@@ -55,7 +57,7 @@ fn sweep_rejects_invalid_clusters() {
 fn sweep_takes_the_times_of_the_version_that_is_given() {
     let version = Some(cluster_api::WindowsVersion::Server2012R2);
     let source = Source::from_scenario(THREE_NODES, version).expect("a cluster");
-    let result = sweep::sweep_worlds(&|| source.world(1), Options::default(), &mut |_, _| ()).expect("a sweep");
+    let result = Sweep::run(&source, 1, Options::default()).expect("a sweep");
     let took_ms = result.cases.iter().find(|case| case.faults == ["kill n1"]).and_then(|case| case.took_ms);
     // Five heartbeats of a second are missed; Windows Server 2016 would still be waiting after nine.
     assert!(took_ms.is_some_and(|ms| (4_000..9_000).contains(&ms)), "{took_ms:?}");
@@ -63,7 +65,7 @@ fn sweep_takes_the_times_of_the_version_that_is_given() {
 
 fn sweep_scenario(text: &str, options: Options) -> Sweep {
     let source = Source::from_scenario(text, None).expect("a scenario");
-    sweep::sweep_worlds(&|| source.world(1), options, &mut |_, _| ()).expect("a sweep")
+    Sweep::run(&source, 1, options).expect("a sweep")
 }
 
 fn case<'a>(sweep: &'a Sweep, label: &str) -> &'a Case {
@@ -95,7 +97,7 @@ fn copy_of_a_world_keeps_its_sites_and_times() {
                 quorum node and share W\ngroup Web on n1\nresource App in Web\nApp takes 2s online\nonline Web\nbegin\n";
     let world = Source::from_scenario(text, None).expect("a scenario").world(1).expect("a cluster");
     let outage_ms = |site: &str| {
-        let mut copy = world.copy().expect("a node runs");
+        let mut copy = world.snapshot().expect("a node runs").world(1);
         copy.settle().expect("it settles");
         Case::run(copy, &[format!("kill site {site}")], false).expect("a fault").worst_outage_ms()
     };
@@ -123,7 +125,7 @@ fn sweep_shows_the_outages_of_sites_and_single_links() {
 
 #[test]
 fn faults_in_sequence_are_survived_where_a_pair_is_not() {
-    let result = sweep_scenario("nodes 3\nbegin\n", Options { pairs: true, sequences: true });
+    let result = sweep_scenario("nodes 3\nbegin\n", Options { resources: false, pairs: true, sequences: true });
     assert!(!case(&result, "kill n2 + kill n3").after.quorum);
     assert_eq!(case(&result, "kill n3, then kill n2").after.members, ["n1"]);
 }
@@ -132,7 +134,7 @@ fn faults_in_sequence_are_survived_where_a_pair_is_not() {
 fn every_fault_of_a_sweep_is_a_line_of_a_scenario() {
     let setup = "nodes 2\nsite \"New York\" n1\nsite B n2\ndisk Q\nquorum disk only Q\ngroup Web on n1\n\
                  resource \"Bob's App\" in Web\nonline Web\nbegin\n";
-    let result = sweep_scenario(setup, Options::default());
+    let result = sweep_scenario(setup, Options { resources: true, ..Options::default() });
     assert!(!case(&result, "cut witness").after.quorum);
     for case in &result.cases {
         assert_eq!(cluster_sim::scenario::run(&format!("{setup}{}\n", case.label())).failures, []);

@@ -32,8 +32,14 @@ fn scenario_runs_with_64_nodes_or_10_000_resources() {
 #[test]
 fn sweep_of_a_large_cluster_lists_the_missing_members() {
     let state = sweep::state_from_scenario(&setup_script(33, 0)).expect("a cluster");
-    let table = sweep::sweep(&state, 1, false, &mut |_, _| {}).expect("a sweep").table();
+    let table = sweep::Sweep::run(
+        &sweep::Source::State(Box::new(state)),
+        1,
+        sweep::Options { resources: true, ..Default::default() },
+    )
+    .expect("a sweep")
+    .table();
     let rows: Vec<&str> = table.lines().skip(1).collect();
-    assert!(rows.len() == 1 + 2 * 33 && rows.iter().all(|row| row.contains("kept")), "{table}");
-    assert!(rows[0].ends_with("all 33") && rows[2 * 33].ends_with("all but n33"), "{table}");
+    assert!(rows.len() == 1 + 3 * 33 && rows.iter().all(|row| row.contains("kept")), "{table}");
+    assert!(rows[0].ends_with("all 33") && rows[3 * 33].ends_with("all but n33"), "{table}");
 }

@@ -1,4 +1,4 @@
-<!-- The result of `cluster quorum advise`: quorum configurations, ranked by the failures that they survive. -->
+<!-- Quorum configurations, ranked by the failures that they survive. -->
 <script lang="ts">
   import { onMount } from 'svelte';
   import { errorText } from '../api/error-text';
@@ -129,7 +129,9 @@
         </tbody>
       </table>
     </ScrollRegion>
-    <p class="panel-note">The first columns weigh most. The same as <code>cluster quorum advise</code>.</p>
+    <p class="panel-note">
+      The first columns weigh most. This ranking only counts votes; <code>cluster validate</code> confirms it by simulation.
+    </p>
   {/if}
 </section>
 

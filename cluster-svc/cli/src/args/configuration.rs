@@ -49,7 +49,7 @@ pub struct Import {
     /// The Windows Server that the files come from: 2012R2, 2016, 2019 or 2022 [default: what they say, or else 2022]
     #[arg(long, value_name = "VERSION")]
     pub windows: Option<WindowsVersion>,
-    /// Write a document instead, for `cluster sim sweep` and `cluster apply`; no cluster is needed
+    /// Write a document instead, for `cluster validate` and `cluster apply`; no cluster is needed
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
     /// Only show what would come into the running cluster

@@ -36,12 +36,9 @@ pub use self::entry_points::{CallableEntryPoint, FaultArg, InjectFault, Trace};
 pub use self::groups_and_resources::{Group, LanguageArg, NewType, Resource, Restype, SwitchArg};
 pub use self::node_run_and_join::{BackUpNode, Folder, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
 pub use self::objects::{AffinityRule, CommonVerb, DependencyVerb, GroupSet, Interface, Network, RuleType};
-pub use self::quorum::{
-    Examined, ExplainQuorum, Explore, ModelArg, Quorum, SetQuorum, StorageAccount, Validate, Witness,
-};
+pub use self::quorum::{Examined, ExplainQuorum, ModelArg, Quorum, SetQuorum, StorageAccount, Validate, Witness};
 pub use self::simulator::{
-    Availability, Experiment, MAX_STORMS, Merge, Run, Scenario, Shard, Sim, Study, StudyOutputs, StudyRuns, Sweep,
-    WhatIf,
+    Availability, Experiment, MAX_STORMS, Merge, Run, Scenario, Shard, Sim, Study, StudyOutputs, StudyRuns, WhatIf,
 };
 pub use self::sites::{Site, SiteLink, SitePair};
 
@@ -160,7 +157,7 @@ pub enum Command {
     /// A server for cloud witnesses
     #[command(subcommand)]
     Witness(Witness),
-    /// Validates this cluster or that of a file, as Test-Cluster does: configuration, quorum, and every single fault
+    /// Validates this cluster or that of a file, as Test-Cluster does: configuration, quorum, and a sweep of every single fault
     ///
     /// The faults are played on simulated copies; the cluster is not touched. The exit code is 1 if a test fails, and 0
     /// with warnings.
@@ -251,7 +248,7 @@ pub enum Command {
     /// Your own arbitration algorithm, tested in the simulator
     #[command(subcommand)]
     Arbitration(Arbitration),
-    /// Simulates many faults: storms, sweeps and studies
+    /// Simulates many faults: storms and studies
     Sim(Sim),
     /// PowerShell with the module FailoverClusters, in which Restart-Computer restarts a node and never this computer
     Pwsh(Pwsh),

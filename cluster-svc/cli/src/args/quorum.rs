@@ -18,14 +18,6 @@ pub enum Quorum {
     Set(SetQuorum),
     /// Which voters can fail next without loss of quorum, and what given failures would do
     Explain(ExplainQuorum),
-    /// What a cluster of some size and quorum model survives, or that of a file with its weights and sites; needs no cluster
-    ///
-    /// Tries every failure: one after the other in every order, every set at the same moment, and every split of the
-    /// network into two sides. With more than 7 nodes at most four voters fail; with more than 12 two do, and no split is
-    /// tried.
-    Explore(Explore),
-    /// Ranks the witnesses, their places and the weights by what they survive, for this cluster or that of a file
-    Advise(Examined),
 }
 
 /// `cluster quorum set`, with the switches of Set-ClusterQuorum.
@@ -110,7 +102,7 @@ pub struct ExplainQuorum {
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct Examined {
     /// A scenario file, whose cluster is taken as it stands at its 'begin'; a configuration (.toml, .json); or what a real
-    /// cluster gives (`cluster import`)
+    /// cluster gives (`cluster import`) [default: the running cluster, with the faults that are in force]
     #[arg(value_name = "FILE")]
     pub file: Option<std::path::PathBuf>,
     /// Where the witness stands [default: where the scenario or the lab has it, or else apart from all nodes]
@@ -119,6 +111,22 @@ pub struct Examined {
     /// Take the defaults of this Windows Server for the file: 2012R2, 2016, 2019 or 2022
     #[arg(long, value_name = "VERSION", requires = "file")]
     pub windows: Option<cluster_api::WindowsVersion>,
+    /// Instead of a file, use a new cluster with this many nodes, one role and Windows' timing
+    #[arg(long, requires = "model", conflicts_with_all = ["file", "witness_site", "windows"], value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
+    pub nodes: Option<u32>,
+    /// The quorum model of that cluster
+    #[arg(long, value_enum, requires = "nodes", conflicts_with = "file")]
+    pub model: Option<ModelArg>,
+    /// Switch dynamic quorum off in that cluster
+    #[arg(long, requires = "nodes", conflicts_with = "file")]
+    pub no_dynamic: bool,
+}
+
+impl Examined {
+    /// Whether it is the running cluster.
+    pub(crate) fn is_live(&self) -> bool {
+        self.file.is_none() && self.nodes.is_none()
+    }
 }
 
 /// `cluster validate`
@@ -127,6 +135,16 @@ pub struct Validate {
     /// Which cluster
     #[command(flatten)]
     pub examined: Examined,
+    /// Also fail each resource, and print tables: each role's owner and downtime after each fault, a ranking of the quorum
+    /// configurations, and the multiple failures and partitions that the votes survive
+    #[arg(long)]
+    pub details: bool,
+    /// Also try every pair of faults at once; implies --details
+    #[arg(long)]
+    pub pairs: bool,
+    /// Also try every fault after every other, once the cluster has settled; implies --details
+    #[arg(long)]
+    pub sequences: bool,
     /// Also write the report as one page, which opens from disk
     #[arg(long, value_name = "FILE")]
     pub html: Option<std::path::PathBuf>,
@@ -136,23 +154,6 @@ pub struct Validate {
     /// Leave out this test or category; may be repeated
     #[arg(long, value_name = "TEST")]
     pub ignore: Vec<String>,
-}
-
-/// `cluster quorum explore`
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct Explore {
-    /// A cluster from a file, in place of --nodes and --model
-    #[command(flatten)]
-    pub examined: Examined,
-    /// How many nodes
-    #[arg(long, required_unless_present = "file", conflicts_with_all = ["file", "witness_site", "windows"], value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
-    pub nodes: Option<u32>,
-    /// The quorum model
-    #[arg(long, value_enum, required_unless_present = "file", conflicts_with = "file")]
-    pub model: Option<ModelArg>,
-    /// The votes stay as they are, whoever fails (DynamicQuorum 0)
-    #[arg(long)]
-    pub no_dynamic: bool,
 }
 
 /// A quorum model in a word for the command line; the name that Get-ClusterQuorum shows is understood too.

@@ -1,12 +1,10 @@
 //! `cluster scenario` and `cluster sim`: commands that use the simulator or start their own lab.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::builder::RangedU64ValueParser;
 use clap::{ArgAction, Args, Subcommand};
-use cluster_api::WindowsVersion;
-use cluster_engine::quorum::Model;
 use cluster_engine::state::properties::Timing;
 use cluster_sim::storm::Kind;
 use cluster_sim::study::parameters::Parameter;
@@ -93,8 +91,6 @@ pub struct Sim {
 /// The subcommands of `cluster sim`
 #[derive(Subcommand, Debug, Clone, PartialEq)]
 pub enum Experiment {
-    /// What becomes of a cluster after every single fault, and after every pair of them
-    Sweep(Sweep),
     /// Runs a scenario with many seeds while parameters vary, and reports the outages with confidence intervals
     ///
     /// The exit code is 1 if a run fails, and 130 if the study is interrupted. Finished rows are kept.
@@ -109,36 +105,13 @@ pub enum Experiment {
     Merge(Merge),
 }
 
-/// `cluster sim sweep`
-///
-/// Each case is played in a copy: nodes are killed, frozen and unplugged, sites fail, links are cut (up to 8 nodes), storage
-/// is lost, resources fail for good. The table says whether quorum is kept, who is in it, which group is online where when
-/// everything has settled, and after how long an outage.
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct Sweep {
-    /// A scenario file, whose cluster is taken as it stands at its 'begin'; a configuration (.toml, .json); or what a real
-    /// cluster gives (`cluster import`) [default: the running cluster, with the faults that are in force]
-    #[arg(value_name = "FILE")]
-    pub file: Option<PathBuf>,
-    /// Take the defaults of this Windows Server: 2012R2, 2016, 2019 or 2022 [default: what the file says, or else 2022]
-    #[arg(long, value_name = "VERSION", requires = "file")]
-    pub windows: Option<WindowsVersion>,
-    /// Also every pair of faults, at once
-    #[arg(long)]
-    pub pairs: bool,
-    /// Also every fault after every other, once the cluster has settled
-    #[arg(long)]
-    pub sequences: bool,
-    /// Seed of the random number generator
-    #[arg(long, default_value_t = 1)]
-    pub seed: u64,
-}
-
 /// `cluster what-if`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct WhatIf {
     /// What happens, as lines of a scenario: "kill n2", "freeze n1", "cut n1 n3", "cut storage of n2", "pause n1 drain",
     /// "move Web to n3", "fail Disk". Several come at once, unless "wait 5s" or "until settled" stands between them
+    ///
+    /// To ask about a scenario or a configuration instead of the running cluster, name its file first.
     #[arg(value_name = "LINE", required_unless_present = "check")]
     pub lines: Vec<String>,
     /// How many runs, each with its own seed [default: 20, or fewer for a large cluster]
@@ -147,6 +120,15 @@ pub struct WhatIf {
     /// Compare a forecast that was saved with --json with what has happened since. The exit code is 1 if it was wrong
     #[arg(long, value_name = "FILE", conflicts_with_all = ["lines", "runs"])]
     pub check: Option<PathBuf>,
+}
+
+impl WhatIf {
+    /// The first argument, if it is a file. No scenario line starts with a word that has a dot or a slash, except a resource's name.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        let first = self.lines.first().filter(|first| first.contains(['.', '/']))?;
+        let path = Path::new(first);
+        (path.is_file() || !first.contains(' ')).then_some(path)
+    }
 }
 
 /// `cluster sim study`
@@ -168,15 +150,15 @@ pub struct Study {
 /// `cluster sim availability`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Availability {
-    /// The cluster, as for `cluster sim sweep` [default: one for each of --nodes and --model, with one group]
+    /// The cluster, as for `cluster validate` [default: one for each of --nodes and --model, with one group]
     #[arg(value_name = "FILE", conflicts_with_all = ["nodes", "model", "timing"])]
     pub file: Option<PathBuf>,
     /// Numbers of nodes, such as 2,3,4
     #[arg(long, value_delimiter = ',', default_values_t = [3], value_parser = clap::value_parser!(u32).range(1..=7))]
     pub nodes: Vec<u32>,
     /// Quorum models
-    #[arg(long, value_delimiter = ',', default_values_t = Model::ALL)]
-    pub model: Vec<Model>,
+    #[arg(long, value_delimiter = ',', value_enum, default_value = "node-majority,node-disk,node-share,disk-only")]
+    pub model: Vec<super::ModelArg>,
     /// lab: a node is missed after a second; real: the times of Windows [default: real]
     #[arg(long, value_name = "real|lab")]
     pub timing: Option<Timing>,

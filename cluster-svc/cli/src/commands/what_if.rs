@@ -1,13 +1,16 @@
-//! `cluster what-if`: a forecast on simulated copies of the running cluster, and afterwards whether it held.
+//! `cluster what-if`: a forecast on simulated copies of a cluster, and afterwards whether it held.
 
+use std::io::Write;
 use std::path::Path;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use cluster_sim::forecast::{self, ClusterCopy, Forecast, Question, VerdictKind};
 
 use crate::args::WhatIf;
 use crate::error::{PathContext, into_usage_error, usage_error};
+use crate::output::write_text;
 use crate::session::Session;
+use crate::sim::load_source;
 
 pub(crate) async fn run(session: &Session, options: WhatIf) -> Result<()> {
     if let Some(path) = &options.check {
@@ -17,6 +20,16 @@ pub(crate) async fn run(session: &Session, options: WhatIf) -> Result<()> {
     let question = Question { setup: Vec::new(), lines: scenario_lines(options.lines), runs: options.runs };
     let answer = forecast::forecast(&copy, &question).map_err(into_usage_error)?;
     session.print(&answer, || forecast_text(&answer))
+}
+
+/// Answers for the cluster of a file.
+pub(crate) fn run_offline(options: &WhatIf, is_json: bool, out: &mut dyn Write) -> Result<()> {
+    let source = load_source(options.file().context("name a file")?, None)?;
+    let question =
+        Question { setup: Vec::new(), lines: scenario_lines(options.lines[1..].to_vec()), runs: options.runs };
+    let answer = forecast::forecast_source(&source, &question).map_err(into_usage_error)?;
+    let text = if is_json { format!("{:#}\n", serde_json::to_value(&answer)?) } else { forecast_text(&answer) };
+    write_text(out, &text)
 }
 
 /// The running cluster, with the faults that are in force.

@@ -7,7 +7,6 @@ mod progress_bar;
 mod shrink;
 mod speed;
 mod study;
-mod sweep;
 
 use std::io::Write;
 use std::path::Path;
@@ -35,7 +34,6 @@ const RANDOM_SEED_LIMIT: u64 = 1_000_000_000;
 /// Runs the storms or the experiment and returns the exit code. The speed is reported to `err`.
 pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut dyn Write) -> Result<u8> {
     match &options.experiment {
-        Some(Experiment::Sweep(options)) => return sweep::run(options, is_json, out),
         Some(Experiment::Study(options)) => return study::scenario(options, is_json, out),
         Some(Experiment::Availability(options)) => return study::availability(options, is_json, out),
         Some(Experiment::Merge(options)) => return study::merge(options, is_json, out),
@@ -81,19 +79,6 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut d
         let _ = writeln!(err, "{}", format_speed(node_ms, cpu_spent));
     }
     Ok(if failed == 0 { 0 } else { EXIT_FAILED })
-}
-
-/// The options of `sim sweep` without a file, the only experiment that needs a running cluster.
-pub(super) fn live_sweep(options: &Sim) -> Option<&crate::args::Sweep> {
-    let Some(Experiment::Sweep(sweep)) = &options.experiment else { return None };
-    sweep.file.is_none().then_some(sweep)
-}
-
-/// Sweeps faults over copies of the running cluster.
-pub(super) async fn run_live(session: &crate::session::Session, options: &Sim) -> Result<()> {
-    let Some(options) = live_sweep(options) else { return Ok(()) };
-    let source = Source::Copy(Box::new(crate::commands::what_if::copy_cluster(session).await?));
-    session.print_text(&sweep::report(&source, options, session.json)?)
 }
 
 /// The cluster that a scenario, a configuration document or a Windows export describes.

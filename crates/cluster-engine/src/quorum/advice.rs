@@ -1,7 +1,7 @@
-//! Ranks the quorum configurations that a cluster could have by what they survive, for `cluster quorum advise`.
+//! Ranks the quorum configurations that a cluster could have by what they survive, for `cluster validate`.
 //!
 //! A candidate has no witness, or a disk or a file share at one of the nodes' sites or apart from them; and the present
-//! weights, a vote for every node, or none for the nodes of one site. A cloud witness counts as a file share apart.
+//! weights, a vote for every node, or any number of votes at each site. A cloud witness counts as a file share apart.
 
 use std::cmp::Ordering;
 
@@ -14,6 +14,8 @@ use super::survival_table::{ExploreError, SiteFailureKind, count_failures};
 
 /// With more sites than this, no single one is tried as the witness's place or as the one without votes.
 const MAX_SITES: usize = 6;
+/// The most combinations of votes per site that are all tried: enough for two sites of 8 nodes.
+const MAX_VOTE_COMBINATIONS: usize = 81;
 
 /// Of how many failures a cluster survives how many.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -50,7 +52,7 @@ pub struct Advice {
     pub candidates: Vec<Candidate>,
     /// Sentences on what is wrong with the current one; empty if nothing is.
     pub warnings: Vec<String>,
-    /// Sentences on what to change, and what that gains.
+    /// A sentence for each change, and a last one on what the result survives by its votes.
     pub recommendation: Vec<String>,
 }
 
@@ -137,7 +139,7 @@ fn alternatives(current: &Layout) -> Vec<Layout> {
     }
     let mut weights: Vec<Vec<bool>> =
         vec![current.nodes.iter().map(|node| node.has_weight).collect(), vec![true; current.nodes.len()]];
-    weights.extend(sites.iter().map(|site| current.nodes.iter().map(|node| !node.is_at(site)).collect::<Vec<_>>()));
+    weights.extend(votes_per_site(current, &sites).iter().map(|votes| weights_for(current, &sites, votes)));
     let mut layouts: Vec<Layout> = Vec::new();
     for weights in &weights {
         for (model, witness_site) in witnesses.iter().cloned() {
@@ -149,6 +151,43 @@ fn alternatives(current: &Layout) -> Vec<Layout> {
         }
     }
     layouts
+}
+
+/// The numbers of votes to try, each with one number per site.
+fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
+    let sizes: Vec<usize> =
+        sites.iter().map(|site| layout.nodes.iter().filter(|node| node.is_at(site)).count()).collect();
+    if sizes.iter().map(|size| size + 1).product::<usize>() <= MAX_VOTE_COMBINATIONS {
+        let mut combinations = vec![Vec::new()];
+        for size in sizes {
+            let extend =
+                |votes: &Vec<usize>| (0..=size).rev().map(|count| [votes, &[count][..]].concat()).collect::<Vec<_>>();
+            combinations = combinations.iter().flat_map(extend).collect();
+        }
+        return combinations;
+    }
+    // In a larger cluster, each site in turn has no votes, or is the limit for all others.
+    let mut combinations = Vec::new();
+    for (index, limit) in sizes.iter().enumerate() {
+        let mut without_site = sizes.clone();
+        without_site[index] = 0;
+        combinations.push(without_site);
+        combinations.push(sizes.iter().map(|size| *size.min(limit)).collect());
+    }
+    combinations
+}
+
+/// Whether each node votes if the sites have these numbers of votes. Nodes that vote now are preferred.
+fn weights_for(layout: &Layout, sites: &[&str], votes: &[usize]) -> Vec<bool> {
+    let mut weights = vec![true; layout.nodes.len()];
+    for (site, count) in sites.iter().zip(votes) {
+        let mut nodes: Vec<usize> = (0..weights.len()).filter(|index| layout.nodes[*index].is_at(site)).collect();
+        nodes.sort_by_key(|index| !layout.nodes[*index].has_weight);
+        for index in &nodes[*count..] {
+            weights[*index] = false;
+        }
+    }
+    weights
 }
 
 /// The site that the witness shares with some nodes and not with others.

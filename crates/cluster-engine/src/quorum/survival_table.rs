@@ -1,4 +1,4 @@
-//! Enumerates the failures of a cluster, for `cluster quorum explore`.
+//! Enumerates the failures of a cluster, for `cluster validate --details`.
 //!
 //! These cases are explored from a healthy cluster: voters fail in sequence, with votes adjusted in
 //! between; several fail at once; the network splits the nodes in two; a site fails. Nothing recovers in the meantime. The survivors

@@ -13,7 +13,7 @@ mod verdict;
 
 use cluster_api::Refusal;
 use cluster_engine::state::ClusterState;
-use cluster_view::simulation::{Conditions, decode_state};
+use cluster_view::simulation::{ConditionSource, Conditions, decode_state};
 use serde::{Deserialize, Serialize};
 
 pub use self::role_trial::{GUESSED_ONLINE_MS, ResourceStart, RoleTrial, SuggestedFault, TimeSource, try_role};
@@ -21,6 +21,7 @@ use self::run::{GroupResult, RunResult};
 pub use self::text::quote_name;
 pub use self::tolerance::{Tolerance, tolerance};
 pub use self::verdict::{Cause, Verdict, VerdictKind, verdict};
+use crate::sweep::{Source, SweepError};
 use crate::world::World;
 
 /// The runs of a forecast, unless the cluster is large.
@@ -182,26 +183,50 @@ impl ClusterCopy {
 /// # Errors
 /// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is a forecast.
 pub fn forecast(copy: &ClusterCopy, question: &Question) -> Result<Forecast, ForecastError> {
-    forecast_worlds(&|seed| Ok(copy.world(seed)), copy, question)
+    let results = run_all(&|seed| Ok::<_, ForecastError>(copy.world(seed)), copy, question)?;
+    Ok(summarize(copy, question, &results))
 }
 
-/// Like [`forecast`], in the settled worlds that `new_world` makes from a seed.
+/// Like [`forecast`], for a cluster from any source.
 ///
 /// # Errors
-/// Those of [`forecast`] and of `new_world`.
-pub fn forecast_worlds(
-    new_world: &dyn Fn(u64) -> Result<World, ForecastError>,
+/// Those of [`forecast`] and of [`Source::world`].
+pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast, SweepError> {
+    if let Source::Copy(copy) = source {
+        return Ok(forecast(copy, question)?);
+    }
+    let state = source.world(1)?.newest_state().ok_or(SweepError::NoNodeUp)?.clone();
+    let copy = ClusterCopy {
+        state,
+        conditions: Conditions { source: ConditionSource::Configuration, ..Conditions::default() },
+    };
+    let results = run_all(&|seed| source.world(seed), &copy, question)?;
+    let mut answer = summarize(&copy, question, &results);
+    if let Source::Script(_) = source {
+        answer.assumed = vec!["The faults, distances and resource times that the scenario has at 'begin'.".to_owned()];
+        answer.left_out = assumptions::left_out(&copy, &[], &results);
+    }
+    Ok(answer)
+}
+
+fn run_all<E: From<ForecastError>>(
+    new_world: &dyn Fn(u64) -> Result<World, E>,
     copy: &ClusterCopy,
     question: &Question,
-) -> Result<Forecast, ForecastError> {
+) -> Result<Vec<RunResult>, E> {
     if question.lines.iter().all(|line| line.trim().is_empty()) {
-        return Err(ForecastError::NoQuestion);
+        return Err(ForecastError::NoQuestion.into());
     }
     let runs = question.runs.unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS)).clamp(1, MAX_RUNS);
     let mut results: Vec<RunResult> = Vec::new();
     for seed in 1..=runs {
         results.push(run::play(new_world(seed.into())?, &copy.conditions, question, seed == 1)?);
     }
+    Ok(results)
+}
+
+/// `results` is not empty.
+fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> Forecast {
     let (mut groups, mut unaffected) = (Vec::new(), Vec::new());
     // Then all roles are expected back, so those that stay down are worth a sentence.
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
@@ -221,20 +246,20 @@ pub fn forecast_worlds(
         _ if results.iter().any(|result| result.was_interrupted) => QuorumForecast::Interrupted,
         _ => QuorumForecast::Kept,
     };
-    Ok(Forecast {
+    Forecast {
         lines: question.lines.clone(),
         time: copy.conditions.time,
-        runs,
+        runs: results.len() as u32,
         cause: results[0].cause.clone(),
         duration_ms: results.iter().map(|result| result.duration_ms).max().unwrap_or(0),
-        summary: text::summary(quorum, &groups, &results),
+        summary: text::summary(quorum, &groups, results),
         quorum,
         refusal: results.iter().find_map(|result| result.refusal.clone()),
         assumed: assumptions::assumed(copy, &groups),
-        left_out: assumptions::left_out(copy, &groups, &results),
+        left_out: assumptions::left_out(copy, &groups, results),
         groups,
         unaffected,
-    })
+    }
 }
 
 impl GroupForecast {

@@ -70,10 +70,10 @@ impl Study {
         let mut points = Vec::new();
         for count in nodes {
             for model in models {
-                let source = Source::from_scenario(&model_scenario(*count, *model, timing), None);
+                let source = Source::from_model(*count, *model, timing, true)?;
                 let settings = [("nodes", count.to_string()), ("model", model.to_string())];
                 let settings = settings.map(|(name, value)| Setting { name: name.to_owned(), value });
-                points.push(point(plan, source.map_err(SweepError::Setup)?, settings.to_vec())?);
+                points.push(point(plan, source, settings.to_vec())?);
             }
         }
         Study::new(format!("{plan:?}{nodes:?}{models:?}{timing:?}").as_bytes(), points, seeds)
@@ -88,20 +88,6 @@ impl Study {
         definition.extend(format!("{plan:?}").bytes());
         Study::new(&definition, vec![point(plan, source, Vec::new())?], seeds)
     }
-}
-
-fn model_scenario(nodes: u32, model: Model, timing: Timing) -> String {
-    let timing = match timing {
-        Timing::Lab => "lab",
-        Timing::Real => "real",
-    };
-    let quorum = match model {
-        Model::NodeMajority => "",
-        Model::NodeAndDiskMajority => "disk Witness\nquorum node and disk Witness",
-        Model::NodeAndFileShareMajority => "share Witness\nquorum node and share Witness",
-        Model::DiskOnly => "disk Witness\nquorum disk only Witness",
-    };
-    format!("nodes {nodes} timing {timing}\n{quorum}\ngroup Role on n1\nresource App in Role\nonline Role\nbegin\n")
 }
 
 fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, StudyError> {

@@ -71,12 +71,6 @@ impl World {
         world
     }
 
-    /// The world of its [`Snapshot`], with its own seed.
-    #[must_use]
-    pub fn copy(&self) -> Option<World> {
-        Some(self.snapshot()?.world(self.seed))
-    }
-
     /// `None`: no node runs, or code outside the simulator takes part.
     #[must_use]
     pub fn snapshot(&self) -> Option<Snapshot> {

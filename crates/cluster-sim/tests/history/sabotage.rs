@@ -73,8 +73,7 @@ fn reader_that_takes_a_partition_for_a_death_is_caught() {
 #[test]
 fn reader_that_sees_a_death_only_when_it_is_detected_is_caught() {
     assert_records_caught("node lane", |records| {
-        let is_death =
-            |record: &&mut Record| matches!(record.fact, Fact::Process { state: Process::ServiceKilled, .. });
+        let is_death = |record: &&mut Record| matches!(record.fact, Fact::Process { state: Process::Killed, .. });
         records.iter_mut().filter(is_death).for_each(|record| record.at += 1_000);
     });
 }

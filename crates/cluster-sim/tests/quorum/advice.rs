@@ -1,8 +1,8 @@
-//! What `quorum advise` ranks is what the engine does, and what `validate` reports.
+//! The quorum advice of `cluster validate` matches what the engine does.
 
 use cluster_engine::quorum::{Layout, Model, Score, SiteFailureKind, advise, explore_layout};
 use cluster_sim::scenario;
-use cluster_sim::sweep::Source;
+use cluster_sim::sweep::{Options, Source};
 use cluster_sim::validation::{self, Outcome, Report};
 
 const FAST: &str = "set CrossSiteDelay 250 CrossSiteThreshold 10\n";
@@ -20,7 +20,7 @@ fn layout(setup: &str) -> Layout {
 
 fn validate(setup: &str) -> Report {
     let source = source(setup);
-    validation::validate(&|| source.world(1), None, &mut |_, _| {}).expect("a report")
+    validation::validate(&|| source.world(1), None, Options::default(), &mut |_, _| {}).expect("a report")
 }
 
 /// Asserts that a test of the report has this outcome, and a finding with this text.
@@ -88,9 +88,9 @@ fn configuration_lines(layout: &Layout) -> String {
 fn every_candidate_meets_the_failure_of_a_site_as_predicted() {
     let preferring = format!("{TWO_AND_TWO}set PreferredSite B\n");
     let mut mismatches = Vec::new();
-    for nodes in [preferring.as_str(), "nodes 3\nsite A n1 n2\nsite B n3\n"] {
+    for (nodes, weightings) in [(preferring.as_str(), 3 * 3 - 1), ("nodes 3\nsite A n1 n2\nsite B n3\n", 3 * 2 - 1)] {
         let candidates = advise(&layout(nodes)).expect("valid").candidates;
-        assert_eq!(candidates.len(), 21, "seven witnesses and three weightings");
+        assert_eq!(candidates.len(), 7 * weightings, "seven witnesses, and every weighting with a vote");
         for layout in candidates.iter().map(|candidate| &candidate.layout) {
             for failure in explore_layout(layout).expect("valid").sites {
                 let verb = if failure.kind == SiteFailureKind::Lost { "kill" } else { "cut" };
@@ -127,6 +127,32 @@ fn sound_cluster_is_validated_without_a_warning() {
     assert_eq!(report.outcome, Outcome::Success, "{}", report.to_text());
     assert_finding(&report, "Validate Node Failure", Outcome::Success, "kill n1: the longest outage is ");
     assert_finding(&report, "Validate Node Failure", Outcome::Success, "kill n2: no outage.");
+}
+
+#[test]
+fn votes_of_unequal_sites_are_evened_and_confirmed_by_simulation() {
+    for (nodes, spare) in [("nodes 5\nsite A n1 n2 n3\nsite B n4 n5", "n3"), ("nodes 3\nsite A n1 n2\nsite B n3", "n2")]
+    {
+        let report = validate(&format!("timing real\n{nodes}\ncloud W at site C\nquorum node and cloud W\n"));
+        let advice = format!("{spare} NodeWeight=0\nIn simulation, quorum then survives every single fault.");
+        assert_finding(&report, "Validate Quorum Configuration", Outcome::Warning, &advice);
+    }
+}
+
+#[test]
+fn advice_does_not_promise_what_the_simulation_refutes() {
+    // By its votes n2 could take over with a witness, but it cannot reach any.
+    let degraded = "cut storage of n2\n";
+    let report = validate(&format!("nodes 2\nshare W\nquorum node and share W\n{degraded}"));
+    assert_finding(
+        &report,
+        "Validate Quorum Configuration",
+        Outcome::Warning,
+        "in simulation quorum is lost after: kill n1",
+    );
+    for report in [report, validate(&format!("nodes 2\n{degraded}"))] {
+        assert!(!report.to_text().contains("every single"), "{}", report.to_text());
+    }
 }
 
 #[test]

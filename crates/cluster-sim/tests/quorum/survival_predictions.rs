@@ -1,4 +1,4 @@
-//! The engine behaves as `quorum explore` and `quorum explain` predict, whichever node is the raft leader.
+//! The engine behaves as `validate --details` and `quorum explain` predict, whichever node is the raft leader.
 
 use clusreg::VecSet;
 use cluster_api::NodeId;

@@ -17,7 +17,7 @@ use cluster_sim::study::advice::Limits;
 use cluster_sim::study::heartbeats::{Design, Plan};
 use cluster_sim::study::parameters::Parameter;
 use cluster_sim::study::{Row, Seeds, Study, StudyError, Summary};
-use cluster_sim::sweep::{Source, SweepError};
+use cluster_sim::sweep::{Options, Source, SweepError};
 use cluster_sim::validation::{self, Status, Validation};
 use cluster_view::values::to_sentence;
 use serde::Deserialize;
@@ -50,7 +50,7 @@ struct StudyJob {
 pub(crate) enum QuorumRequest {
     /// The arbitrations that these notices tell of, oldest first; `events` are a simulation's accesses to the device.
     Arbitrations { notices: Vec<TimedNotice>, events: Vec<Event>, now: u64 },
-    /// `{ Candidates, Warnings, Recommendation }`, as `cluster quorum advise --json` prints them.
+    /// `{ Candidates, Warnings, Recommendation }`, as `cluster validate --details --json` prints them.
     Advise,
     /// Begins a validation. `status` is that of a live cluster.
     Validate { status: Option<Status> },
@@ -79,7 +79,8 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
         (QuorumRequest::Advise, _) => advice(world()?),
         (QuorumRequest::Validate { status }, job) => {
             let source = source()?;
-            let validation = Validation::new(&source.world(DEFAULT_SEED).map_err(refuse)?, status).map_err(refuse)?;
+            let validation = Validation::new(source.world(DEFAULT_SEED).map_err(refuse)?, status, Options::default())
+                .map_err(refuse)?;
             *job = Some(Job::Validation(Box::new((source, validation))));
             Ok(json!({}))
         }

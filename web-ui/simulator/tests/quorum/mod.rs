@@ -98,15 +98,17 @@ fn open(text: &str) -> Option<Session> {
 fn validation_goes_on_by_one_fault_at_a_time() {
     let mut session = open("nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n");
     send_request(&mut session, &json!({ "Quorum": { "Validate": { "status": null } } }));
-    // Each of three nodes is killed and cut off, and each of three links is cut.
+    // Each of three nodes is killed, frozen and unplugged, and each of three links is cut. That is repeated with the
+    // advised witness, which adds three storage paths and its own failure.
+    let total = 12 + 16;
     let mut step = Json::Null;
-    for done in 1..=9 {
+    for done in 1..=total {
         assert!(step["Report"].is_null(), "{step}");
         step = send_request(&mut session, &json!({ "Quorum": "Continue" }));
-        assert_eq!((&step["Done"], &step["Total"]), (&json!(done), &json!(9)));
+        assert_eq!((&step["Done"], &step["Total"]), (&json!(done), &json!(total)));
     }
     assert_eq!(step["Report"]["Outcome"], "Failed");
-    assert!(step["Html"].as_str().is_some_and(|page| page.contains("kill n1: no node brings")), "{step}");
+    assert!(step["Html"].as_str().is_some_and(|page| page.contains("kill n1: no node makes")), "{step}");
 }
 
 #[test]

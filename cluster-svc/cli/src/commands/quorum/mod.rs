@@ -3,9 +3,7 @@
 //! The effect of a failure is computed by the engine's own logic from the votes that the cluster reports, so it matches
 //! what the cluster would do. While links or storage paths are broken it is simulated instead.
 
-pub(crate) mod advise;
 pub(crate) mod cloud_witness;
-pub(crate) mod explore;
 mod simulated;
 
 use anyhow::Result;

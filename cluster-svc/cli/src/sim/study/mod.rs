@@ -70,9 +70,10 @@ pub(super) fn availability(options: &Availability, is_json: bool, out: &mut dyn 
         has_static_votes: options.no_dynamic,
         skips_quiet_time: !options.no_skip,
     };
+    let models: Vec<_> = options.model.iter().map(|model| (*model).into()).collect();
     let study = match &options.file {
         Some(file) => Study::of_cluster(plan, load_source(file, None)?, seeds(&options.runs)),
-        None => Study::of_models(plan, &options.nodes, &options.model, timing, seeds(&options.runs)),
+        None => Study::of_models(plan, &options.nodes, &models, timing, seeds(&options.runs)),
     };
     let replay = Replay { command, setting: |Setting { name, value }| [format!("--{name}"), value.clone()] };
     run(study.map_err(into_usage_error)?, &replay, &options.runs, is_json, out)

@@ -16,14 +16,7 @@ type Response = Result<Result<CommandOutput, RequestError>, SimError>;
 
 impl SimRunner {
     pub(super) fn run_command(&mut self, command: &AdminCommand) -> Response {
-        let id = loop {
-            let id = self.world()?.next_guid();
-            // A world that began as a copy of a simulated one has such ids already.
-            let state = self.newest_state()?;
-            if !state.groups.contains_key(&id) && !state.resources.contains_key(&id) {
-                break id;
-            }
-        };
+        let id = self.world()?.next_guid();
         let state = self.newest_state()?;
         let operations = check_parameters(state, command).and_then(|()| command.operations(state, id, &[]));
         let response = match operations {

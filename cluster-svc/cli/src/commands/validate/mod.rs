@@ -1,17 +1,22 @@
-//! The cluster that `quorum explore`, `quorum advise` and `validate` examine: that of a file, or a copy of the live one.
+//! `cluster validate`, for a file or for a copy of the running cluster.
+
+mod ranking;
+mod votes;
+
+use std::io::Write;
 
 use anyhow::{Context, Result, anyhow};
 use cluster_api::names;
 use cluster_config::Document;
-use cluster_engine::quorum::Layout;
+use cluster_engine::quorum::{Layout, explore_layout};
+use cluster_engine::state::properties::Timing;
 use cluster_sim::World;
 use cluster_sim::report::html;
-use cluster_sim::sweep::{Source, SweepError};
+use cluster_sim::sweep::{Options, Source, SweepError};
 use cluster_sim::validation::{self, Outcome, Status};
 use cluster_view::lab::SiteLinkView;
 use cluster_view::simulation::ConditionSource;
 
-use super::quorum::advise;
 use super::what_if::copy_cluster;
 use crate::args::{Examined, Validate};
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
@@ -22,31 +27,19 @@ use crate::sim::{Progress, load_source};
 /// The seed of every simulated copy.
 const SEED: u64 = 1;
 
-pub(crate) fn advise_file(options: &Examined, is_json: bool) -> Result<()> {
-    print(&advise::report(&ExaminedCluster::from_file(options)?, is_json)?)
-}
-
-pub(crate) async fn advise_live(session: &Session, options: &Examined) -> Result<()> {
-    session.print_text(&advise::report(&ExaminedCluster::from_session(session, options).await?, session.json)?)
-}
-
-pub(crate) fn validate_file(options: &Validate, is_json: bool) -> Result<()> {
+pub(crate) fn run_offline(options: &Validate, is_json: bool, out: &mut dyn Write) -> Result<()> {
     let (text, verdict) = ExaminedCluster::from_file(&options.examined)?.validate(options, is_json)?;
-    print(&text).and(verdict)
+    write_text(out, &text).and(verdict)
 }
 
-pub(crate) async fn validate_live(session: &Session, options: &Validate) -> Result<()> {
+pub(crate) async fn run_live(session: &Session, options: &Validate) -> Result<()> {
     let (text, verdict) =
         ExaminedCluster::from_session(session, &options.examined).await?.validate(options, session.json)?;
     session.print_text(&text).and(verdict)
 }
 
-fn print(text: &str) -> Result<()> {
-    write_text(&mut std::io::stdout().lock(), text)
-}
-
 /// A cluster's configuration, with what is known of it beyond that.
-pub(crate) struct ExaminedCluster {
+struct ExaminedCluster {
     source: Source,
     /// Takes the place of what a scenario says.
     witness_site: Option<String>,
@@ -57,8 +50,11 @@ pub(crate) struct ExaminedCluster {
 }
 
 impl ExaminedCluster {
-    pub(crate) fn from_file(options: &Examined) -> Result<ExaminedCluster> {
-        let source = load_source(options.file.as_deref().context("name a file")?, options.windows)?;
+    fn from_file(options: &Examined) -> Result<ExaminedCluster> {
+        let source = match options.nodes.zip(options.model) {
+            Some((nodes, model)) => Source::from_model(nodes, model.into(), Timing::Real, !options.no_dynamic)?,
+            None => load_source(options.file.as_deref().context("name a file")?, options.windows)?,
+        };
         let copy =
             ExaminedCluster { source, witness_site: options.witness_site.clone(), links: Vec::new(), status: None };
         copy.check_witness_site(options)
@@ -96,7 +92,7 @@ impl ExaminedCluster {
         Ok(self)
     }
 
-    pub(crate) fn layout(&self) -> Result<Layout> {
+    fn layout(&self) -> Result<Layout> {
         match &self.source {
             Source::State(state) => Ok(Layout::of(state, self.witness_site.as_deref())),
             Source::Copy(copy) => Ok(Layout::of(&copy.state, self.witness_site.as_deref())),
@@ -112,9 +108,11 @@ impl ExaminedCluster {
         if let Some(file) = &options.examined.file {
             refuse_overwriting_input(file, &[&options.html])?;
         }
+        let has_details = options.details || options.pairs || options.sequences;
+        let faults = Options { resources: has_details, pairs: options.pairs, sequences: options.sequences };
         let mut bar = Progress::new(1, "faults");
         let mut progress = |done: usize, total: usize| bar.set_position(done as u64, total as u64);
-        let report = validation::validate(&|| self.world(), self.status.clone(), &mut progress);
+        let report = validation::validate(&|| self.world(), self.status.clone(), faults, &mut progress);
         bar.finish();
         let mut report = report.map_err(into_usage_error)?;
         let known: Vec<&str> = report.tests.iter().map(|test| test.name).collect();
@@ -127,7 +125,40 @@ impl ExaminedCluster {
         if let Some(page) = &options.html {
             std::fs::write(page, html::validation_page(&report)).with_path(page)?;
         }
-        let text = if is_json { format!("{:#}\n", serde_json::to_value(&report)?) } else { report.to_text() };
+        let mut json = serde_json::to_value(&report)?;
+        let mut text = report.to_text();
+        if has_details {
+            let layout = self.layout()?;
+            let table = explore_layout(&layout).map_err(into_usage_error)?;
+            json["Faults"] = serde_json::to_value(&report.sweep)?;
+            json["Ranking"] = serde_json::to_value(&report.advice.candidates)?;
+            json["Votes"] = votes::to_json(&layout, &table);
+            text += &format!(
+                "
+Roles after each fault
+{}",
+                report.sweep.table()
+            );
+            text += &format!(
+                "
+Quorum configurations, ranked by counting votes
+{}",
+                ranking::to_text(&report.advice)
+            );
+            text += &format!(
+                "
+{}",
+                votes::to_text(&layout, &table)
+            );
+        }
+        let text = if is_json {
+            format!(
+                "{json:#}
+"
+            )
+        } else {
+            text
+        };
         let failed: Vec<&str> = report.tests.iter().filter(|t| t.outcome == Outcome::Failed).map(|t| t.name).collect();
         Ok((text, if failed.is_empty() { Ok(()) } else { Err(anyhow!("failed: {}", failed.join(", "))) }))
     }

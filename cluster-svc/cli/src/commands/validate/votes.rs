@@ -1,41 +1,19 @@
-//! `cluster quorum explore`: what a cluster survives, as tables. No cluster is needed.
+//! The tables of failures that a cluster's votes survive, in `cluster validate --details`.
 //!
 //! The engine tries the cases ([`cluster_engine::quorum::explore_layout`]); here they are only laid out.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 
-use anyhow::Result;
 use cluster_engine::quorum::{
     Layout, SequentialFailures, Side, SimultaneousFailures, SiteFailure, SiteFailureKind, Split, SurvivalTable, Voter,
-    explain, explore_layout, votes_needed,
+    explain, votes_needed,
 };
 use cluster_engine::wording::pluralize;
 use serde_json::{Value, json};
 
-use crate::args::Explore;
-use crate::commands::examine::ExaminedCluster;
-use crate::error::{into_usage_error, output_closed};
 use crate::output;
 
-/// Runs the command and returns the exit code.
-pub(crate) fn run(options: &Explore, is_json: bool, out: &mut dyn Write) -> Result<u8> {
-    let mut layout = match options.nodes.zip(options.model) {
-        Some((nodes, model)) => Layout::uniform(nodes, model.into(), true),
-        None => ExaminedCluster::from_file(&options.examined)?.layout()?,
-    };
-    layout.dynamic_quorum &= !options.no_dynamic;
-    let table = explore_layout(&layout).map_err(into_usage_error)?;
-    let text = if is_json {
-        format!("{}\n", serde_json::to_string_pretty(&to_json(&layout, &table)).unwrap_or_default())
-    } else {
-        to_text(&layout, &table)
-    };
-    out.write_all(text.as_bytes()).and_then(|()| out.flush()).map_err(output_closed)?;
-    Ok(0)
-}
-
-fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
+pub(super) fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
     let votes = &table.start;
     let nodes = pluralize(votes.nodes.len(), "node", "nodes");
     let dynamic = if votes.dynamic_quorum { "on" } else { "off" };
@@ -195,7 +173,7 @@ fn legend(table: &SurvivalTable) -> String {
     text
 }
 
-fn to_json(layout: &Layout, table: &SurvivalTable) -> Value {
+pub(super) fn to_json(layout: &Layout, table: &SurvivalTable) -> Value {
     let votes = &table.start;
     let mut json = json!({
         "Nodes": votes.nodes.len(),

@@ -1,31 +1,31 @@
-//! Parsing and output of `cluster quorum explore`.
+//! The options `--nodes` and `--model`, and the tables of votes.
 
 use clap::Parser;
 use clap::error::ErrorKind;
 use expect_test::{Expect, expect};
 use serde_json::Value;
 
-use super::run;
-use crate::args::{Cluster, Command, Examined, Explore, ModelArg, Quorum};
+use super::{Layout, to_json, to_text};
+use crate::args::{Cluster, Command, Examined, ModelArg};
 
-fn parse(line: &[&str]) -> Result<(Explore, bool), ErrorKind> {
-    let argv = ["cluster", "quorum", "explore"].into_iter().chain(line.iter().copied());
+fn parse(line: &[&str]) -> Result<(Examined, bool), ErrorKind> {
+    let argv = ["cluster", "validate"].into_iter().chain(line.iter().copied());
     let cluster = Cluster::try_parse_from(argv).map_err(|e| e.kind())?;
     match cluster.command {
-        Command::Quorum(Quorum::Explore(options)) => Ok((options, cluster.common.json)),
+        Command::Validate(options) => Ok((options.examined, cluster.common.json)),
         other => panic!("read as {other:?}"),
     }
 }
 
-fn uniform(nodes: u32, model: ModelArg) -> Explore {
-    Explore { examined: Examined::default(), nodes: Some(nodes), model: Some(model), no_dynamic: false }
+fn uniform(nodes: u32, model: ModelArg) -> Examined {
+    Examined { nodes: Some(nodes), model: Some(model), ..Examined::default() }
 }
 
 #[test]
 fn arguments_are_parsed() {
     let check = |line: &[&str], expected: Result<(u32, ModelArg, bool, bool), ErrorKind>| {
         let expected =
-            expected.map(|(nodes, model, no_dynamic, json)| (Explore { no_dynamic, ..uniform(nodes, model) }, json));
+            expected.map(|(nodes, model, no_dynamic, json)| (Examined { no_dynamic, ..uniform(nodes, model) }, json));
         assert_eq!(parse(line), expected, "{line:?}");
     };
     check(&["--nodes", "3", "--model", "node-majority"], Ok((3, ModelArg::NodeMajority, false, false)));
@@ -43,9 +43,18 @@ fn arguments_are_parsed() {
 
 fn run_to_string(line: &[&str]) -> String {
     let (options, is_json) = parse(line).expect("a valid command line");
-    let mut out = Vec::new();
-    assert_eq!(run(&options, is_json, &mut out).map_err(|t| t.to_string()), Ok(0));
-    String::from_utf8(out).expect("text")
+    let (nodes, model) = options.nodes.zip(options.model).expect("both are given");
+    let layout = Layout::uniform(nodes, model.into(), !options.no_dynamic);
+    let table = cluster_engine::quorum::explore_layout(&layout).expect("a valid layout");
+    if is_json {
+        format!(
+            "{:#}
+",
+            to_json(&layout, &table)
+        )
+    } else {
+        to_text(&layout, &table)
+    }
 }
 
 #[test]
@@ -334,22 +343,4 @@ fn json_output_matches_expected() {
         serde_json::from_str(&run_to_string(&["--nodes", "5", "--model", "node-disk", "--json"])).expect("JSON");
     let lengths = ["OneByOne", "AtOnce", "Splits"].map(|name| large[name].as_array().map(Vec::len));
     assert_eq!(lengths, [Some(9), Some(9), Some(45)]);
-}
-
-#[test]
-fn too_many_nodes_are_refused() {
-    let options = uniform(65, ModelArg::DiskOnly);
-    let error = run(&options, false, &mut Vec::new()).expect_err("too many");
-    assert_eq!(
-        (crate::error::exit_code(&error), error.to_string().as_str()),
-        (2, "65 nodes are more than the 64 a cluster can have; take fewer")
-    );
-}
-
-#[test]
-fn write_failure_is_reported_as_closed_output() {
-    let options = uniform(2, ModelArg::DiskOnly);
-    let mut full: [u8; 10] = [0; 10];
-    let error = run(&options, false, &mut &mut full[..]).expect_err("the buffer is too small");
-    assert_eq!(error.to_string(), "nobody reads the output");
 }
