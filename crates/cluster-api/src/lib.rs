@@ -31,7 +31,6 @@ pub mod codes;
 pub mod device;
 pub mod fields;
 pub mod flags;
-pub mod link;
 pub mod names;
 pub mod simulation;
 
@@ -41,6 +40,8 @@ pub mod call;
 pub mod frame;
 #[cfg(feature = "messages")]
 mod id;
+#[cfg(feature = "messages")]
+pub mod link;
 #[cfg(feature = "messages")]
 mod log_level;
 #[cfg(feature = "messages")]
