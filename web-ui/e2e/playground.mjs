@@ -220,7 +220,7 @@ await steps.step('a scenario is found by a word, and opens under its title', asy
   await page.getByLabel('Find a scenario').fill('frozen owner');
   await page.getByRole('link', { name: 'The owner freezes, and wakes up' }).click();
   await page.getByRole('heading', { name: 'The owner freezes, and wakes up' }).waitFor();
-  await waitForText('sim-text', /freeze n2/);
+  await waitForText('sim-text', /freeze service of n2/);
   await byTestId('sim-play').waitFor();
   check((await sharedLink()).endsWith('#/learn/scenarios/node-loss-frozen-owner-wakes'), 'the link is not its name');
   await page.keyboard.press('Escape');
@@ -239,7 +239,7 @@ await steps.step('the editor completes a line, explains it, and shows a mistake 
   check((await page.locator('.cm-lintRange-error').innerText()) === 'n9', 'the mistake is not underlined');
   for (const key of ['Backspace', 'Backspace', 'Control+Space']) await page.keyboard.press(key);
   const options = page.locator('.cm-tooltip-autocomplete [role="option"]');
-  await eventually('nodes are offered', async () => (await options.allInnerTexts()).join() === 'n1,n2,n3');
+  await eventually('nodes are offered', async () => (await options.allInnerTexts()).join() === 'n1,n2,n3,service');
   await screenshot('editor');
   await options.nth(2).click();
   await byTestId('sim-problem').waitFor({ state: 'detached' });
