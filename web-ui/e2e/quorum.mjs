@@ -174,7 +174,7 @@ async function command(line) {
 
 async function checkLab() {
   const register = async (name) => {
-    await command(`cluster restype register "${name}" --dll ${process.env.WOLFDEN_ALGORITHMS}`);
+    await command(`cluster restype register '${name}' --dll ${process.env.WOLFDEN_ALGORITHMS}`);
     const isListed = () => page.evaluate(async (name) => (await fetch(`/api/v1/resource-types/${name}`)).ok, name);
     await eventually(`${name} is registered`, isListed);
   };
