@@ -8,6 +8,7 @@ use cluster_engine::quorum::{MAX_NODES, Model};
 
 /// `cluster quorum`
 #[derive(Subcommand, Debug, Clone, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "there is one value per process")]
 pub enum Quorum {
     /// How votes are counted, who votes and why not, and where the witness is
     Show,
