@@ -56,7 +56,9 @@ fn correct_library_passes_every_case() {
     let output_text = combined_output(&output);
     assert_eq!(output.status.code(), Some(0), "{output_text}");
     assert!(
-        output_text.contains("Hello of") && output_text.contains("keeps the rules") && output_text.contains("0 failed"),
+        output_text.contains("Hello of")
+            && output_text.contains("no problems found")
+            && output_text.contains("0 failed"),
         "{output_text}"
     );
     let xml = std::fs::read_to_string(&junit).expect("the file is readable");

@@ -80,6 +80,11 @@ impl Bundle {
                 pending.extend(source.get("path").and_then(Value::as_str).map(|path| base.join(path)));
             }
             self.files.insert(self.relative(&dir.join("Cargo.toml")), manifest.to_string());
+            // It may be the crate's documentation.
+            if let Some(readme) = manifest["package"].get("readme").and_then(Value::as_str) {
+                let path = dir.join(readme);
+                self.files.insert(self.relative(&path), read(&path));
+            }
             self.add_sources(&dir);
         }
         let table = Table::from_iter([

@@ -322,10 +322,17 @@ static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, 
     }
 }
 
+static DWORD WINAPI LeaseTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size, LPDWORD returned) {
+    (void)type, (void)in, (void)in_size, (void)out, (void)out_size;
+    *returned = 0;
+    return code == CLUSCTL_RESOURCE_TYPE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
+}
+
 /* Arbitrate and Release are what makes the type quorum-capable. */
 static BOOL WINAPI LeaseLooksAlive(RESID id) { return LeaseAlive(id); }
 static BOOL WINAPI LeaseIsAlive(RESID id) { return LeaseAlive(id); }
-static CLRES_V1_FUNCTION_TABLE(lease_table, CLRES_VERSION_V1_00, Lease, LeaseArbitrate, LeaseRelease, LeaseControl, NULL);
+static CLRES_V1_FUNCTION_TABLE(lease_table, CLRES_VERSION_V1_00, Lease, LeaseArbitrate, LeaseRelease, LeaseControl,
+                               LeaseTypeControl);
 
 RESAPI_EXPORT
 DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_ROUTINE status, PLOG_EVENT_ROUTINE log,

@@ -35,7 +35,7 @@ pub(crate) enum InitError {
     OwnPath(std::io::Error),
     #[cfg(not(windows))]
     #[error("{}", .0.message)]
-    BuiltInTypes(resapi::Failure),
+    BuiltInTypes(resapi::Error),
 }
 
 #[cfg(not(windows))]
@@ -72,7 +72,7 @@ mod system {
             match monitor.registry.call(query) {
                 Ok(RegistryResponse::Value { bytes, .. }) => Ok(bytes),
                 Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => Ok(Vec::new()),
-                Err(refusal) => Err(resapi::Failure::new(refusal.code, refusal.message)),
+                Err(refusal) => Err(resapi::Error::new(refusal.code, refusal.message)),
             }
         }));
     }

@@ -15,7 +15,7 @@ pub(crate) const ROWS: &[Benchmark] = &[Benchmark {
     unit: "s",
     measure: whole_run,
     baselines: &[],
-    target: Target::AtMost(20.0),
+    target: Target::AtMost(120.0),
 }];
 
 fn whole_run(scale: Scale) -> Measurement {

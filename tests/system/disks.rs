@@ -150,3 +150,33 @@ fn mount_point_is_only_where_the_disk_is_online() {
     assert_eq!(role.mounted_on(), [""; 0]);
     role.lab.shutdown();
 }
+
+#[test]
+fn disk_has_one_path_and_each_node_a_temporary_folder_that_a_boot_empties() {
+    let test_dir = TestDir::new();
+    let lab = Lab::up(&test_dir, 3);
+    lab.wait_for_nodes(&NODES, "Up");
+    let cluster = |arguments: &[&str]| {
+        let output = lab::run_cli(&test_dir, arguments);
+        assert!(output.status.success(), "{arguments:?}: {output:?}");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    let volume = test_dir.shared_dir().join("volumes/data");
+    let log = volume.join("log");
+    let command = format!("sh -c 'touch $TMPDIR/mine; echo $TMPDIR >>{}; exec sleep 600'", log.display());
+    groups::create(&lab, "G");
+    groups::create_resource(&lab, "G", "Disk", "Physical Disk", json!({ "DiskPath": "data" }));
+    groups::create_resource(&lab, "G", "App", "Generic Application", json!({ "CommandLine": command }));
+    groups::set_dependencies(&lab, "App", "[Disk]");
+    groups::bring_online(&lab, "G");
+    assert!(cluster(&["disk", "list"]).contains(&*volume.to_string_lossy()));
+
+    let folders = || fs::read_to_string(&log).unwrap_or_default().lines().map(PathBuf::from).collect::<Vec<_>>();
+    eventually(|| "the first owner writes".to_owned(), || folders().len() == 1);
+    let owner = groups::owner(&lab, "G");
+    cluster(&["lab", "kill", &owner]);
+    eventually(|| "the second owner writes".to_owned(), || folders().len() == 2);
+    cluster(&["lab", "start", &owner]);
+    lab.wait_for_nodes(&NODES, "Up");
+    assert_eq!(folders().iter().map(|folder| folder.join("mine").exists()).collect::<Vec<_>>(), [false, true]);
+}

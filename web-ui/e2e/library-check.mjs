@@ -53,7 +53,7 @@ export async function checkLibraryReports({ steps, byTestId, screenshot, checkAc
       TEST_TIMEOUT_MS,
     );
     check(
-      /Counter keeps the rules/.test((await byTestId('library-report').allInnerTexts()).join(' ')),
+      /Counter has no errors/.test((await byTestId('library-report').allInnerTexts()).join(' ')),
       (await byTestId('library-report').allInnerTexts()).join(' ').slice(0, 400),
     );
     await checkAccessibility();

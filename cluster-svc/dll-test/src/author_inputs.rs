@@ -1,26 +1,29 @@
 //! Test inputs from the library's author: private properties, and commands that provide what its resources need.
 
+use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use cluster_api::registry::{Value, ValueType};
+use cluster_node::wine::standalone_session::StandaloneSession;
+use resmon_verifier::protocol::TEST_DIR_VARIABLE;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::LibraryTest;
+use crate::folders::{Folders, provider_disk};
 use crate::{error_text, usage_error};
 
 /// Placeholder in a property value for a number unique to each resource.
 const NUMBER_PLACEHOLDER: &str = "{}";
 /// Placeholder in a property value for a free TCP port.
 const PORT_PLACEHOLDER: &str = "{port}";
-/// Placeholder in a property value for the case's folder.
-const FOLDER_PLACEHOLDER: &str = "{dir}";
-/// Environment variable that tells the helper commands the case's folder.
-const FOLDER_VARIABLE: &str = "WOLFDEN_TEST_DIR";
+/// The environment variable that gives the helper commands the path of `{disk}`.
+const DISK_VARIABLE: &str = "WOLFDEN_TEST_DISK";
+/// The file for their output, in the root of the case.
+const OUTPUT_FILE: &str = "commands.log";
 /// Time limit of the `--before` command.
 const BEFORE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -56,7 +59,7 @@ impl Property {
             return Err(invalid("the name is missing"));
         }
         let property = Property { name: name.to_owned(), kind, text: text.to_owned() };
-        property.value(1, Path::new("/")).map_err(|error| invalid(&error_text(&error)))?;
+        property.with_numbers(1, text).map_err(|error| invalid(&error_text(&error)))?;
         Ok(property)
     }
 
@@ -68,11 +71,25 @@ impl Property {
     ///
     /// # Errors
     /// When the value is invalid for its type, or no port is free.
-    pub(super) fn value(&self, id: u128, folder: &Path) -> Result<Value> {
+    pub(super) fn value(&self, id: u128, folders: &Folders) -> Result<Value> {
         let mut text = self
             .text
             .replace(NUMBER_PLACEHOLDER, &id.to_string())
-            .replace(FOLDER_PLACEHOLDER, &folder.to_string_lossy());
+            .replace("{dir}", &folders.common().to_string_lossy())
+            .replace("{temp}", &folders.temp().to_string_lossy())
+            .replace("{disk}", &format!("{{disk:{}}}", provider_disk(1)));
+        while let Some((before, rest)) = text.split_once("{disk:") {
+            let is_name = |name: &str| name.starts_with(char::is_alphanumeric) && !name.contains(['/', '{']);
+            let Some((name, after)) = rest.split_once('}').filter(|(name, _)| is_name(name)) else {
+                bail!("--property {}: write a disk as {{disk}} or {{disk:NAME}}", self.name);
+            };
+            text = format!("{before}{}{after}", folders.disk(name)?.display());
+        }
+        self.with_numbers(id, &text)
+    }
+
+    fn with_numbers(&self, id: u128, text: &str) -> Result<Value> {
+        let mut text = text.replace(NUMBER_PLACEHOLDER, &id.to_string());
         if text.contains(PORT_PLACEHOLDER) {
             text = text.replace(PORT_PLACEHOLDER, &free_port()?.to_string());
         }
@@ -95,20 +112,39 @@ impl HelperCommands {
     ///
     /// # Errors
     /// When a command cannot be started, or `before` does not exit with 0 in time.
-    pub(super) fn launch(service: Option<&str>, before: Option<&str>, dir: &Path) -> Result<HelperCommands> {
+    pub(super) fn launch(
+        service: Option<&str>,
+        before: Option<&str>,
+        folders: &Folders,
+        wine: Option<&StandaloneSession>,
+    ) -> Result<HelperCommands> {
         let mut commands = HelperCommands::default();
         if let Some(line) = service {
-            commands.start(line, dir)?;
+            commands.start(line, folders, wine)?;
         }
         if let Some(line) = before {
-            commands.start(line, dir)?;
-            commands.wait_for_last(line, BEFORE_TIMEOUT)?;
+            commands.start(line, folders, wine)?;
+            if let Err(error) = commands.wait_for_last(line, BEFORE_TIMEOUT) {
+                let output = fs::read(folders.root().join(OUTPUT_FILE)).unwrap_or_default();
+                match String::from_utf8_lossy(&output).trim_end().lines().next_back() {
+                    Some(last_line) => bail!("{error}; its last line was: {last_line}"),
+                    None => return Err(error),
+                }
+            }
         }
         Ok(commands)
     }
 
-    fn start(&mut self, line: &str, dir: &Path) -> Result<()> {
-        let child = shell_command(line, dir).spawn().context("a command cannot be started")?;
+    fn start(&mut self, line: &str, folders: &Folders, wine: Option<&StandaloneSession>) -> Result<()> {
+        let output = File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
+        let mut command = Command::new("sh");
+        command.args(["-c", KILL_ON_EOF_WRAPPER, "sh", line]).process_group(0);
+        command.env(TEST_DIR_VARIABLE, folders.common()).env(DISK_VARIABLE, folders.disk(&provider_disk(1))?);
+        command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(output);
+        if let Some(wine) = wine {
+            wine.join(&mut command);
+        }
+        let child = command.spawn().context("a command cannot be started")?;
         self.0.push(child);
         Ok(())
     }
@@ -155,13 +191,6 @@ impl Drop for HelperCommands {
 const KILL_ON_EOF_WRAPPER: &str =
     r#"exec 3<&0; ( { read -r _ <&3; kill -KILL 0; } & ); exec sh -c "$1" </dev/null 3<&-"#;
 
-fn shell_command(line: &str, dir: &Path) -> Command {
-    let mut command = Command::new("sh");
-    command.args(["-c", KILL_ON_EOF_WRAPPER, "sh", line]).env(FOLDER_VARIABLE, dir).process_group(0);
-    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-    command
-}
-
 /// Parses all `--property` arguments.
 ///
 /// # Errors
@@ -184,6 +213,12 @@ mod tests {
 
     use super::*;
 
+    fn folders() -> (tempfile::TempDir, Folders) {
+        let root = tempfile::tempdir().expect("a folder");
+        let folders = Folders::create(root.path()).expect("it is writable");
+        (root, folders)
+    }
+
     #[test]
     fn number_without_a_type_gets_a_hint() {
         let arguments = ["Path=/x", "Slots:DWORD=4", "Lease=45"].map(str::to_owned);
@@ -193,13 +228,25 @@ mod tests {
 
     #[test]
     fn properties_have_types() {
+        let (root, folders) = folders();
         let parse = |arg: &str| {
             let property = Property::parse(arg).map_err(|error| error.to_string())?;
-            Ok((property.name.clone(), property.value(4, Path::new("/d")).map_err(|error| error.to_string())?))
+            Ok((property.name.clone(), property.value(4, &folders).map_err(|error| error.to_string())?))
         };
         assert_eq!(parse("Path=/x"), Ok(("Path".into(), Value::sz("/x"))));
         assert_eq!(parse("Path=/tmp/x-{}.lock"), Ok(("Path".into(), Value::sz("/tmp/x-4.lock"))));
-        assert_eq!(parse("Path={dir}/{}"), Ok(("Path".into(), Value::sz("/d/4"))));
+        for (text, path) in [
+            ("{dir}/{}", "files/4"),
+            ("{temp}", "temp"),
+            ("{disk}/x", "shared/volumes/data1/x"),
+            ("{disk:Log{}}", "shared/volumes/Log4"),
+        ] {
+            assert_eq!(
+                parse(&format!("Path={text}")),
+                Ok(("Path".into(), Value::sz(&root.path().join(path).to_string_lossy())))
+            );
+        }
+        assert!(parse("Path={disk:../x}").is_err());
         assert_eq!(parse("Port:DWORD=7"), Ok(("Port".into(), Value::dword(7))));
         assert_eq!(parse("Port:reg_dword=81{}"), Ok(("Port".into(), Value::dword(814))));
         assert_eq!(parse("A=b=c"), Ok(("A".into(), Value::sz("b=c"))));
@@ -212,24 +259,24 @@ mod tests {
 
     #[test]
     fn service_command_starts_ahead_of_the_before_command() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let (_root, folders) = folders();
         let service = "echo here > $WOLFDEN_TEST_DIR/up; exec sleep 600";
         let before = "until test -s $WOLFDEN_TEST_DIR/up; do sleep 0.01; done";
-        let commands = HelperCommands::launch(Some(service), Some(before), dir.path()).expect("both work");
-        assert_eq!(std::fs::read_to_string(dir.path().join("up")).expect("the service was first"), "here\n");
+        let commands = HelperCommands::launch(Some(service), Some(before), &folders, None).expect("both work");
+        assert_eq!(std::fs::read_to_string(folders.common().join("up")).expect("the service was first"), "here\n");
         drop(commands);
-        let problem = HelperCommands::launch(None, Some("exit 3"), dir.path()).expect_err("3 is a failure");
+        let problem = HelperCommands::launch(None, Some("exit 3"), &folders, None).expect_err("3 is a failure");
         assert!(problem.to_string().contains("exit 3"), "{problem}");
     }
 
     #[test]
     fn commands_are_killed_on_pipe_close_and_time_out() {
-        let dir = tempfile::tempdir().expect("a folder");
-        let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, dir.path()).expect("it starts");
+        let (_root, folders) = folders();
+        let mut commands = HelperCommands::launch(Some("sleep 600 & wait"), None, &folders, None).expect("it starts");
         // The pipe also closes when this process is killed.
         drop(commands.0[0].stdin.take());
         assert_eq!(commands.0[0].wait().expect("a child of this process").signal(), Some(Signal::KILL.as_raw()));
-        commands.start("sleep 600", dir.path()).expect("it starts");
+        commands.start("sleep 600", &folders, None).expect("it starts");
         let problem = commands.wait_for_last("sleep 600", Duration::ZERO).expect_err("it takes longer");
         assert!(problem.to_string().contains("--service"), "{problem}");
     }

@@ -1,16 +1,19 @@
 //! Each call of the library fails once: a true final state must follow, nothing may be left, and the next try must work.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use cluster_api::call::{EntryPoint, Status};
 use cluster_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
 };
-use resmon_verifier::protocol::{Command, Fault, Point, Recording};
+use resmon_verifier::protocol::{Command, Fault, Kind, Point, Recording};
 use resmon_verifier::rules::Rule;
 
 use super::control_cases::{READ_CODES, read_private_properties};
 use super::fixture::{CaseFixture, quiet_timing, resource_name};
 use super::footprint::Footprint;
+use super::instrumentation::{NOTICE_TIMEOUT, POLL_PAUSE, count};
 use super::ledger_cases::expect_no_growth;
 use super::monitor_harness::Harness;
 use super::{Case, CaseResult};
@@ -19,6 +22,9 @@ use super::{Case, CaseResult};
 const MAX_POINTS: usize = 40;
 /// The same failure must leave something behind so many times in a row.
 const ROUNDS: u32 = 4;
+/// How long a thread of an online resource is given to come to a call again.
+const RECURRENCE_TIME: Duration = Duration::from_millis(1_200);
+const MAX_THREAD_FAULTS: usize = 3;
 
 type Work<'a> = &'a dyn Fn(&mut Harness) -> Result<()>;
 
@@ -31,7 +37,7 @@ pub(super) const ALL: &[Case] = &[
     },
     Case {
         name: "failing calls elsewhere",
-        rule: "Offline, polls and control codes cope with failures (01.3, 01.8)",
+        rule: "Offline, polls, threads and control codes cope with failures (01.3, 01.8)",
         run: elsewhere,
     },
 ];
@@ -139,6 +145,58 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
             harness.stop_fault_injection()
         })?;
     }
+    let footprint = Footprint::learn(&mut harness, id)?;
+    tried += fail_threads(fixture, &mut harness, id, &footprint)?;
     fixture.close(harness, id)?;
     Ok(format!("{tried} calls"))
+}
+
+/// Makes calls of the threads that serve an online resource fail. If one ends of that, the resource has failed.
+fn fail_threads(fixture: &CaseFixture, harness: &mut Harness, id: u128, footprint: &Footprint) -> Result<usize> {
+    harness.online(id)?;
+    // Lets the worker of Online end.
+    harness.unsolicited_statuses(POLL_PAUSE)?;
+    harness.wait_until_idle()?;
+    let mut points = Vec::new();
+    if count(&harness.activity()?, Kind::Thread) > 0 {
+        harness.instruct(Command::Record)?;
+        harness.wait_until(RECURRENCE_TIME, |harness| {
+            Ok(harness.recording()?.points.iter().any(|point| point.can_fail))
+        })?;
+        points = harness.recording()?.points;
+    }
+    harness.terminate(id)?;
+    let points = fixture.choose(
+        points.into_iter().filter(|point| point.can_fail && !footprint.decides_online(point)),
+        MAX_THREAD_FAULTS,
+    );
+    fixture.inject(&points, "was made to fail", |point| {
+        harness.online(id)?;
+        harness.arm(Fault::Fail(point.site))?;
+        harness.wait_until(RECURRENCE_TIME, |harness| Ok(harness.progress()?.has_fired))?;
+        let thread = harness.progress()?.thread;
+        let has_ended = |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(|known| known.id == thread));
+        if thread != 0
+            && harness.wait_until(POLL_PAUSE * 4, has_ended)?
+            && count(&harness.activity()?, Kind::Thread) == 0
+            && footprint.processes == 0
+        {
+            let has_failed =
+                |harness: &mut Harness| Ok(harness.unsolicited_statuses(POLL_PAUSE).is_ok() && !harness.is_alive(id)?);
+            if !harness.wait_until(NOTICE_TIMEOUT, has_failed)? {
+                let stack = harness.result_of("IsAlive")?;
+                harness.report(
+                    Rule::Health,
+                    "IsAlive still says yes after the last thread of the resource has ended with an error",
+                    stack,
+                );
+            }
+        }
+        harness.terminate(id)?;
+        harness.expect_stopped("Terminate has returned")?;
+        harness.stop_fault_injection()?;
+        harness.online(id).context("after a call of its thread had failed")?;
+        harness.expect_alive(id, "right after Online")?;
+        harness.terminate(id)
+    })
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use resmon_verifier::protocol::{Activity, Finding, SiteId, Stack};
+use resmon_verifier::rules::{Rule, Severity};
 
 /// Number of the library's log lines shown with a failure.
 const LOG_TAIL_LINES: usize = 5;
@@ -24,6 +25,8 @@ pub(super) struct Evidence {
     /// Each with the injection during which it was made.
     pub(super) findings: Vec<(Finding, Option<Injection>)>,
     pub(super) injection: Option<Injection>,
+    /// The damage that is being tried, as a clause with which findings begin.
+    pub(super) circumstance: Option<String>,
     /// Log lines of a monitor itself at warning level or above.
     pub(super) warnings: BTreeSet<String>,
     /// The test is causing failures, so a monitor's warnings say nothing about the library.
@@ -52,8 +55,22 @@ impl SharedEvidence {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn report(&self, finding: Finding) {
+    /// Whether an error has been found that may have left the resource in a broken state.
+    pub(super) fn has_lasting_error(&self) -> bool {
+        let is_harmless =
+            |rule: Rule| rule.depends_on_time() || matches!(rule, Rule::ForbiddenCall | Rule::Leak | Rule::Log);
+        self.lock()
+            .findings
+            .iter()
+            .any(|(finding, _)| finding.severity == Severity::Error && !is_harmless(finding.rule))
+    }
+
+    pub(super) fn report(&self, mut finding: Finding) {
         let mut evidence = self.lock();
+        // Startup runs again in each new monitor, whatever the damage.
+        if let Some(circumstance) = evidence.circumstance.as_ref().filter(|_| finding.rule != Rule::Startup) {
+            finding.text = format!("{circumstance}, {}", finding.text);
+        }
         let injection = evidence.injection.clone();
         evidence.findings.push((finding, injection));
     }

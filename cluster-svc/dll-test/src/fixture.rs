@@ -1,6 +1,5 @@
 //! The state of one case: the folder and registry that its monitors share, and what they have reported.
 
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
@@ -11,6 +10,7 @@ use resmon_verifier::protocol::{Point, SiteId};
 
 use super::author_inputs::Property;
 use super::evidence::{Injection, SharedEvidence};
+use super::folders::Folders;
 use super::monitor_harness::{Harness, test_timing};
 use super::monitor_process::Hosting;
 use super::registry::Registry;
@@ -19,7 +19,7 @@ use super::registry::Registry;
 const INJECTION_BUDGET: Duration = Duration::from_secs(45);
 
 pub(super) struct CaseFixture {
-    pub(super) folder: PathBuf,
+    pub(super) folders: Folders,
     pub(super) registry: Registry,
     pub(super) hosting: Hosting,
     pub(super) library: TypeSpec,
@@ -47,7 +47,7 @@ impl CaseFixture {
     }
 
     pub(super) fn start_monitor_on(&self, node: u32) -> Result<Harness> {
-        let mut harness = Harness::start_on(node, &self.folder, &self.hosting, &self.registry, self.evidence.clone())?;
+        let mut harness = Harness::start_on(node, &self.folders, &self.hosting, &self.registry, self.evidence.clone())?;
         harness.library.clone_from(&self.library.dll_name);
         Ok(harness)
     }
@@ -59,12 +59,15 @@ impl CaseFixture {
         self.next_id += 1;
         if let Some(cluster) = &self.registry.cluster {
             cluster.create_resource(id, resource_name(id))?;
+            if self.registry.has_providers() {
+                cluster.add_providers(id, &self.folders)?;
+            }
         }
         let batch = self
             .properties
             .iter()
             .try_fold(Batch::at("").create_key(self.registry.parameters_key(id)), |batch, property| {
-                anyhow::Ok(batch.set_value(&property.name, property.value(id, &self.folder)?))
+                anyhow::Ok(batch.set_value(&property.name, property.value(id, &self.folders)?))
             })?;
         self.registry.apply(batch)?;
         Ok(id)

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow, bail};
 use resmon::protocol::HELLO_FRAMES;
 use resmon_verifier::protocol::{
-    Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Progress, Recording, Reply, Running, Stack,
+    Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Process, Progress, Recording, Reply, Running,
+    Stack,
 };
 use resmon_verifier::rules::Rule;
 use wolfden_os::admission::blocking::{self, Connection};
@@ -18,6 +19,9 @@ use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 
 /// How long a process may take to end after it was killed, or a thread after it was told to.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a library may take to notice a failure: it may answer polls from a thread that checks periodically.
+pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const POLL_PAUSE: Duration = Duration::from_millis(50);
 /// By how much a time limit is extended at most while the library is not idle.
 const MAX_EXTENSION: Duration = Duration::from_secs(4);
 
@@ -77,6 +81,7 @@ impl Harness {
         activity: Activity -> Activity;
         recording: Recording -> Recording;
         progress: Progress -> Progress;
+        processes: Processes -> Vec<Process>;
     }
 
     pub(super) fn instruct(&mut self, command: Command) -> Result<Reply> {

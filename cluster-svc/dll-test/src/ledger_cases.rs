@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use cluster_api::call::{EntryPoint, Status};
 use cluster_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
@@ -46,11 +46,6 @@ pub(super) const ALL: &[Case] = &[
     },
     Case { name: "idle", rule: "a sound resource is quiet, and both polls say that it is sound (01.3)", run: idle },
     Case { name: "leaks", rule: "nothing grows with life cycles, polls and control codes (01.3)", run: leaks },
-    Case {
-        name: "passive node",
-        rule: "another node opens, terminates and closes while the owner runs (01.3)",
-        run: passive_node,
-    },
     Case {
         name: "monitor killed",
         rule: "the resource does not run twice after a crash of its monitor (01.7)",
@@ -264,41 +259,6 @@ fn send_control_codes(fixture: &CaseFixture, harness: &mut Harness, id: u128, li
         }
     }
     harness.probe(id, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &wrong, 0).map(drop)
-}
-
-fn passive_node(fixture: &mut CaseFixture) -> CaseResult {
-    let (mut owner, id) = fixture.open_quiet_resource()?;
-    let footprint = Footprint::learn(&mut owner, id)?;
-    owner.online(id)?;
-    let mut other = fixture.start_monitor_on(2)?;
-    for entry_point in ["Open", "Terminate", "Close"] {
-        match entry_point {
-            "Open" => fixture
-                .open_with(&mut other, id, quiet_timing())
-                .context("on a second node while the first runs the resource")?,
-            "Terminate" => other.terminate(id)?,
-            _ => other.close(id)?,
-        }
-        let now = owner.activity()?;
-        let lost_file = footprint.files.iter().any(|(path, _)| !now.files.iter().any(|(known, _)| known == path));
-        let damage = match footprint.missing(&now).or(lost_file.then_some("its file")) {
-            Some(what) => Some(format!("{what} is gone")),
-            None => (!owner.is_alive(id)?).then(|| "IsAlive says no".to_owned()),
-        };
-        if let Some(damage) = damage {
-            let stack = other.result_of(entry_point)?;
-            other.report(
-                Rule::PassiveNode,
-                format!("after {entry_point} on a node where the resource does not run, {damage} on its owner"),
-                stack,
-            );
-            return Ok(String::new());
-        }
-    }
-    other.shut_down()?;
-    owner.offline(id)?;
-    fixture.close(owner, id)?;
-    Ok("the owner was not disturbed".into())
 }
 
 fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {

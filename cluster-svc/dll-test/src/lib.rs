@@ -5,12 +5,14 @@
 //! forbidden calls and warnings of the monitor are collected across all cases and reported as cases of their own.
 //! `docs/authors/verifier.md` describes it for its users. Rules: reference 01.3 to 01.9, 04, 05.
 
+mod application;
 mod author_inputs;
 mod control_cases;
 mod error_path_cases;
 mod evidence;
 mod findings;
 mod fixture;
+mod folders;
 mod footprint;
 mod input_cases;
 mod instrumentation;
@@ -24,7 +26,7 @@ mod quorum_cases;
 mod registry;
 mod report;
 mod runner;
-mod sabotage_cases;
+mod sandbox;
 mod sanitizers;
 mod schedule_cases;
 mod test_cluster;
@@ -91,7 +93,7 @@ static SUITES: [Suite; 11] = {
         suite(quorum_cases::ALL, Rule::Quorum, true, false),
         suite(ledger_cases::ALL, Rule::Lifecycle, true, true),
         suite(property_cases::USED, Rule::Property, true, true),
-        suite(sabotage_cases::ALL, Rule::Lifecycle, true, true),
+        suite(application::ALL, Rule::Lifecycle, true, true),
         suite(error_path_cases::ALL, Rule::ErrorPath, true, true),
         suite(schedule_cases::ALL, Rule::Race, true, true),
     ]

@@ -3,11 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use cluster_api::call::{EntryPoint, Status};
+use cluster_api::call::{EntryPoint, Status, Timing};
 use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
 use cluster_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
+use resmon_verifier::protocol::Stack;
+use resmon_verifier::rules::Rule;
 
-use super::fixture::{CaseFixture, describe_status, expect_status, resource_name};
+use super::fixture::{CaseFixture, describe_status, expect_status, quiet_timing, resource_name};
+use super::instrumentation::NOTICE_TIMEOUT;
 use super::monitor_harness::{Harness, test_timing};
 use super::{Case, CaseResult, NEEDS_PLACEHOLDER};
 
@@ -32,7 +35,7 @@ const CONCURRENT_RESOURCES: u128 = 5;
 
 pub(super) const ALL: &[Case] = &[
     Case { name: FIRST, rule: "Open creates the instance offline, Close frees it (01.3)", run: open_and_close },
-    Case { name: BASIC, rule: "Open, Online, Offline, Close (01.1)", run: online_and_offline },
+    Case { name: BASIC, rule: "Open, Online, IsAlive, Offline, Close (01.1)", run: online_and_offline },
     Case { name: "polls", rule: "LooksAlive and IsAlive say TRUE while online (01.3)", run: stays_online_while_polled },
     Case { name: "again and again", rule: "Online after Offline, ten times (01.3)", run: repeated_online_offline },
     Case {
@@ -83,15 +86,44 @@ fn open_and_close(fixture: &mut CaseFixture) -> CaseResult {
 }
 
 fn online_and_offline(fixture: &mut CaseFixture) -> CaseResult {
-    let (mut harness, id) = fixture.open_new_resource()?;
+    let id = fixture.create_resource()?;
+    let mut harness = fixture.start_monitor()?;
+    fixture.open_with(
+        &mut harness,
+        id,
+        Timing { deadlock_timeout: test_timing().deadlock_timeout, ..quiet_timing() },
+    )?;
     let status = harness.call_and_wait(id, EntryPoint::Online)?;
     if status != Status::Online {
         fixture.question = question_after_failure(fixture, &mut harness, id, &status)?;
     }
     expect_status("Online", status, &Status::Online)?;
+    if !harness.is_alive(id)? {
+        return explain_failed_check(&mut harness, id);
+    }
     harness.offline(id)?;
     fixture.close(harness, id)?;
     Ok("came online and went offline".into())
+}
+
+/// IsAlive has failed right after a plain Online. Finds out which of the two is wrong, and fails the case.
+fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
+    harness.evidence.lock().is_injecting_faults = true;
+    harness.terminate(id)?;
+    harness.online(id)?;
+    harness.pause(NOTICE_TIMEOUT)?;
+    let (rule, call, text) = if harness.is_alive(id)? {
+        (
+            Rule::Status,
+            "Online",
+            "Online is reported before the application is ready: IsAlive fails at first, and succeeds later",
+        )
+    } else {
+        (Rule::Health, "IsAlive", "IsAlive fails after a successful Online, even if the application gets time to start")
+    };
+    let place = if harness.instrumentation.is_some() { harness.result_of(call)? } else { Stack::default() };
+    harness.report(rule, text, place);
+    bail!("the resource does not stay online")
 }
 
 /// What to ask the user, if the first Online may have failed only for want of a property or a provider.

@@ -17,10 +17,11 @@ use resmon::protocol::{
     CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FromMonitor, LibraryInspection, LogComponent, RegistryCall, RegistryResponse,
     RequestId, TOKEN_VARIABLE, ToMonitor,
 };
-use resmon_verifier::protocol::{CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack};
+use resmon_verifier::protocol::{CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack, TEST_DIR_VARIABLE};
 use resmon_verifier::rules::Rule;
 
 use super::evidence::SharedEvidence;
+use super::folders::{Folders, node_name};
 use super::instrumentation::Instrumentation;
 use super::monitor_process::{Hosting, MonitorProcess};
 use super::registry::Registry;
@@ -55,6 +56,8 @@ pub struct Harness {
     /// The file of the library under test.
     pub(super) library: String,
     registry: Registry,
+    folders: Folders,
+    node: u32,
     monitor: MonitorConnection,
     inbox: Receiver<FromMonitor>,
     run_dir: std::path::PathBuf,
@@ -87,13 +90,13 @@ impl Harness {
     /// # Errors
     /// The monitor cannot be started or does not complete the handshake.
     pub fn start(folder: &Path, hosting: &Hosting) -> Result<Harness> {
-        Harness::start_on(1, folder, hosting, &Registry::default(), SharedEvidence::default())
+        Harness::start_on(1, &Folders::create(folder)?, hosting, &Registry::default(), SharedEvidence::default())
     }
 
     /// Starts a monitor of the node with this number.
     pub(super) fn start_on(
         node_id: u32,
-        folder: &Path,
+        folders: &Folders,
         hosting: &Hosting,
         registry: &Registry,
         evidence: SharedEvidence,
@@ -101,12 +104,17 @@ impl Harness {
         let listen = || TcpListener::bind("127.0.0.1:0").and_then(|listener| Ok((listener.local_addr()?, listener)));
         let ((address, listener), (verifier_address, verifier_listener)) =
             listen().and_then(|first| Ok((first, listen()?))).context("no port is free")?;
-        let (token, node) = (wolfden_os::random::token(), format!("n{node_id}"));
-        let (shared_dir, run_dir) = (folder.join("shared"), folder.join(&node).join("run"));
+        let (token, node) = (wolfden_os::random::token(), node_name(node_id));
+        let (shared_dir, run_dir) = (folders.shared(), folders.root().join(&node).join("run"));
         for folder in [&shared_dir, &run_dir] {
             std::fs::create_dir_all(folder).context("a folder cannot be made")?;
         }
-        let environment = [
+        let paths = folders.node(node_id);
+        if !paths.temp_dir().exists() {
+            paths.reset_temp_dir().context("a folder cannot be made")?;
+        }
+        let mut environment = vec![
+            (TEST_DIR_VARIABLE, folders.common().display().to_string()),
             (TOKEN_VARIABLE, token.clone()),
             (CONNECTION_VARIABLE, format!("{verifier_address} {token}")),
             // Keep the library from reaching a lab that happens to be running.
@@ -118,6 +126,7 @@ impl Harness {
             (clusres::environment::RUN_DIR_VARIABLE, run_dir.display().to_string()),
             (clusres::environment::NODE_VARIABLE, node.clone()),
         ];
+        environment.extend(paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())));
         let mut process = MonitorProcess::start(hosting, &address.to_string(), &environment)?;
         let monitor =
             MonitorConnection::accept(&listener, token.clone()).with_context(|| process.end().0.trim().to_owned())?;
@@ -132,6 +141,8 @@ impl Harness {
             instrumentation,
             library: String::new(),
             registry,
+            folders: folders.clone(),
+            node: node_id,
             monitor,
             inbox,
             run_dir,
@@ -147,6 +158,12 @@ impl Harness {
 
     /// Calls an entry point without waiting. Returns the request number.
     pub(super) fn start_call(&mut self, id: u128, entry: EntryPoint) -> u64 {
+        // A cluster brings the disks online before the resource that depends on them.
+        if entry == EntryPoint::Online
+            && let Err(error) = self.folders.move_to(self.node)
+        {
+            self.evidence.warn(format!("the test's disks cannot be mounted: {error}"));
+        }
         self.last_request += 1;
         self.monitor.send(&ToMonitor::Call {
             resource: self.registry.guid(id),
@@ -243,9 +260,14 @@ impl Harness {
         }
     }
 
+    /// Handles messages for `duration`.
+    pub(super) fn pause(&mut self, duration: Duration) -> Result<()> {
+        self.wait_until(duration, |_| Ok(false)).map(drop)
+    }
+
     /// Waits for `duration` and returns the statuses that no caller has consumed, such as spontaneous failures.
     pub(super) fn unsolicited_statuses(&mut self, duration: Duration) -> Result<Vec<Status>> {
-        self.wait_until(duration, |_| Ok(false))?;
+        self.pause(duration)?;
         Ok(self.statuses.drain(..).map(|(_, _, status)| status).collect())
     }
 
@@ -370,6 +392,15 @@ impl Harness {
     pub fn kill(mut self) {
         self.end_wine_processes();
         self.kill_monitor_alone(Duration::ZERO);
+    }
+
+    /// Like [`Harness::kill`], but nothing gets a chance to clean up, and the node's temporary folder is emptied.
+    pub(super) fn cut_power(&mut self) -> Result<()> {
+        // Otherwise the application could notice the monitor's death before its own.
+        self.instruct(Command::Signal(Signal::Freeze))?;
+        self.end_wine_processes();
+        self.process.kill_all();
+        self.folders.node(self.node).reset_temp_dir().context("the temporary folder cannot be emptied")
     }
 
     /// Kills only the monitor, as its crash would. Returns the library's processes that still run after `grace`; they end

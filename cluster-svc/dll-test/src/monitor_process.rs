@@ -108,6 +108,16 @@ impl MonitorProcess {
         self.signal_monitor(Signal::KILL);
     }
 
+    /// Kills the library's processes while the monitor cannot react, and then the monitor.
+    pub(super) fn kill_all(&mut self) {
+        self.signal_monitor(Signal::STOP);
+        for pid in self.library_processes().into_iter().rev().filter_map(|pid| Pid::from_raw(pid.cast_signed())) {
+            // It may have exited by now.
+            let _ = kill_process(pid, Signal::KILL);
+        }
+        self.end();
+    }
+
     /// Sends a signal to the monitor alone, unless it has ended.
     pub(super) fn signal_monitor(&mut self, signal: Signal) {
         if let (None, Some(pid)) = (self.status(), Pid::from_raw(self.id.cast_signed())) {

@@ -13,10 +13,12 @@ pub struct LibraryTest {
     #[arg(long = "type", value_name = "TYPE")]
     pub resource_type: String,
     /// A private property of the resources, NAME=VALUE or NAME:TYPE=VALUE; {} in it is a unique number for each
-    /// resource, {port} a free TCP port, {dir} an empty folder; may be given many times
+    /// resource, {port} a free TCP port, {disk} or {disk:NAME} a shared disk, {temp} the node's temporary folder,
+    /// {dir} a folder that all nodes can reach; may be given many times
     #[arg(long = "property", value_name = "NAME=VALUE")]
     pub properties: Vec<String>,
-    /// A command that runs to its end before each case, in 60 seconds at most; WOLFDEN_TEST_DIR is a folder for it
+    /// A command that runs to its end before each case, in 60 seconds at most; WOLFDEN_TEST_DIR is {dir},
+    /// WOLFDEN_TEST_DISK is {disk}, and for a Windows DLL `wine` uses the test's prefix
     #[arg(long, value_name = "COMMAND")]
     pub before: Option<String>,
     /// A command that runs beside each case, for something that the resources need: it is started first and ended last

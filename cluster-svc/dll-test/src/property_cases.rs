@@ -48,7 +48,7 @@ pub(super) const STORED: &[Case] = &[
     },
     Case {
         name: "no properties",
-        rule: "a new resource has no properties yet, and can be opened (01.3)",
+        rule: "a new resource has no properties yet, and can be opened and configured (01.3)",
         run: no_properties,
     },
 ];
@@ -74,11 +74,11 @@ fn writable(harness: &mut Harness, id: u128) -> Result<Vec<Description>> {
     Ok(describe(harness, id)?.into_iter().filter(|property| !property.is_read_only).take(MAX_PROPERTIES).collect())
 }
 
-fn is_accepted(code: u32) -> bool {
+pub(super) fn is_accepted(code: u32) -> bool {
     matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED)
 }
 
-fn send(harness: &mut Harness, id: u128, code: u32, name: &str, value: &Value) -> Result<u32> {
+pub(super) fn send(harness: &mut Harness, id: u128, code: u32, name: &str, value: &Value) -> Result<u32> {
     Ok(harness.control(id, code, &property_list::build([(name, value.clone())]))?.0)
 }
 
@@ -101,8 +101,10 @@ fn text_of(value: &Value) -> Option<&str> {
 /// The property's text with an ending. An empty one becomes a path in the case's folder, since it may be used as one.
 fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Option<Value> {
     let old = property.value.as_ref().and_then(text_of).filter(|text| !text.is_empty());
-    let text =
-        old.map_or_else(|| format!("{}/value{ending}", fixture.folder.display()), |old| format!("{old}{ending}"));
+    let text = old.map_or_else(
+        || format!("{}/value{ending}", fixture.folders.common().display()),
+        |old| format!("{old}{ending}"),
+    );
     match property.format {
         Format::Sz => Some(Value::Sz(text)),
         Format::ExpandSz => Some(Value::ExpandSz(text)),
@@ -114,7 +116,7 @@ fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Opti
 fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
     let given =
         fixture.properties.iter().find(|given| same(&given.name, &property.name) && given.differs_by_resource());
-    let given = given.and_then(|given| given.value(OTHER_RESOURCE, &fixture.folder).ok());
+    let given = given.and_then(|given| given.value(OTHER_RESOURCE, &fixture.folders).ok());
     let mut values = Vec::from_iter(given.and_then(|value| match property.format {
         Format::Dword => value.as_dword().map(Value::Dword),
         Format::Sz => value.as_sz().map(Value::Sz),
@@ -291,6 +293,15 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
         harness.expect_alive(id, "right after an Online without properties")?;
     }
     harness.terminate(id)?;
+    // This is how a cluster configures a new resource. The type may refuse a list that is still incomplete.
+    for property in &fixture.properties {
+        let stored = property.value(id, &fixture.folders)?;
+        if let Some(value) = stored.as_dword().map(Value::Dword).or_else(|| stored.as_sz().map(Value::Sz)) {
+            for code in [VALIDATE, SET] {
+                send(&mut harness, id, code, &property.name, &value).context("while the first properties are set")?;
+            }
+        }
+    }
     fixture.close(harness, id)?;
     Ok(format!("opened; Online {}", if outcome == Some(true) { "works with defaults" } else { "does not succeed" }))
 }

@@ -1,7 +1,6 @@
 //! The cluster registry of a case: in memory, or that of the test's cluster.
 
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
@@ -16,19 +15,18 @@ use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resmon::protocol::{RegistryCall, RegistryResponse};
 use resmon_client::cluster_queries::control_response;
 use resmon_client::registry_calls::{self, RegistryAction};
+use wolfden_os::node_paths::NodePaths;
 
 use super::fixture::resource_name;
+use super::folders::{Folders, provider_disk};
 use super::test_cluster::TestCluster;
-
-/// Other accounts can reach what they are given on a disk.
-const DISK_MODE: u32 = 0o755;
 
 #[derive(Clone, Default)]
 pub(super) struct Registry {
     hive: Arc<Mutex<Hive>>,
     pub(super) cluster: Option<Arc<TestCluster>>,
-    /// With a folder, each resource depends on a disk in it, a loopback address and a name, as a type in Rust sees them.
-    disks: Option<PathBuf>,
+    /// With folders, each resource depends on a disk in them, a loopback address and a name.
+    disks: Option<Folders>,
     /// Of the resources.
     type_name: String,
     /// Whose monitor asks.
@@ -52,8 +50,12 @@ impl Registry {
         format!("Resources\\{}\\Parameters", self.guid(number))
     }
 
-    pub(super) fn new(cluster: Option<Arc<TestCluster>>, disks: Option<PathBuf>, type_name: &str) -> Registry {
+    pub(super) fn new(cluster: Option<Arc<TestCluster>>, disks: Option<Folders>, type_name: &str) -> Registry {
         Registry { cluster, disks, type_name: type_name.to_owned(), ..Registry::default() }
+    }
+
+    pub(super) fn has_providers(&self) -> bool {
+        self.disks.is_some()
     }
 
     pub(super) fn apply(&self, batch: Batch) -> Result<()> {
@@ -95,16 +97,17 @@ impl Registry {
     }
 
     /// Answers a question about the resource whose key is `path`, or about one of its providers.
-    fn query(&self, disks: &Path, path: &str, resource: &str, code: u32) -> Result<Vec<u8>, u32> {
+    fn query(&self, disks: &Folders, path: &str, resource: &str, code: u32) -> Result<Vec<u8>, u32> {
         let id = path
             .split('\\')
             .nth(1)
             .and_then(|id| id.parse::<Guid>().ok())
             .and_then(|id| u8::try_from(self.number(id)).ok());
         let id = id.ok_or(win32::ERROR_RESOURCE_NOT_FOUND)?;
-        let disk = disks.join(format!("disk-{id}"));
-        wolfden_os::searchable_dirs::create(&disk, DISK_MODE).map_err(|_| win32::ERROR_PATH_NOT_FOUND)?;
-        let address = MockProvider::Address(Ipv4Addr::new(127, 0, 1, id).into());
+        let name = provider_disk(id.into());
+        disks.disk(&name).map_err(|_| win32::ERROR_PATH_NOT_FOUND)?;
+        let disk = NodePaths::new(&disks.shared(), &self.node).mount_dir().join(name);
+        let address = MockProvider::Address(provider_address(id).into());
         let providers = vec![
             ("test disk".into(), MockProvider::Disk(disk)),
             ("test address".into(), address),
@@ -137,4 +140,9 @@ fn copy_of_key(cluster: &TestCluster, call: &RegistryCall) -> Hive {
         let _ = hive.apply(&batch, FileTime(1));
     }
     hive
+}
+
+/// The address that the resource with this number depends on.
+pub(super) fn provider_address(resource: u8) -> Ipv4Addr {
+    Ipv4Addr::new(127, 0, 1, resource)
 }

@@ -75,12 +75,11 @@ impl Report {
             return format!("{} of {}: could not be tested. {question}", self.resource_type, self.file);
         }
         let [passed, failed, skipped] = self.counts();
-        let verdict = if failed > 0 {
-            "breaks rules of the Resource API"
-        } else if skipped > 0 {
-            "keeps the rules that could be tested"
-        } else {
-            "keeps the rules"
+        let verdict = match (failed, self.findings.len()) {
+            (0, 0) => "no problems found".to_owned(),
+            (0, 1) => "no errors, 1 warning".to_owned(),
+            (0, warnings) => format!("no errors, {warnings} warnings"),
+            _ => "breaks rules of the Resource API".to_owned(),
         };
         format!(
             "{} of {}: {verdict} ({passed} passed, {failed} failed, {skipped} not run)",

@@ -11,11 +11,14 @@ use cluster_node::wine::standalone_session::StandaloneSession;
 use resmon_verifier::protocol::{Finding, SiteId, Stack};
 use resmon_verifier::rules::{Rule, Severity};
 use resmon_verifier::symbols::Symbols;
+use tempfile::TempDir;
+use wolfden_os::{private_files, searchable_dirs};
 
 use super::author_inputs::{HelperCommands, Property};
 use super::evidence::{Evidence, SharedEvidence};
 use super::findings::LocatedFinding;
 use super::fixture::CaseFixture;
+use super::folders::Folders;
 use super::instrumentation::stack_of;
 use super::monitor_process::Hosting;
 use super::registry::Registry;
@@ -66,6 +69,7 @@ pub(super) struct Runner<'a> {
     has_verifier: bool,
     hangs: u32,
     question: Option<String>,
+    folder: TempDir,
 }
 
 /// One run of a case.
@@ -87,8 +91,12 @@ impl<'a> Runner<'a> {
         let wine = (!is_built_in && is_windows_dll(dll_name))
             .then(|| StandaloneSession::start(dll_name).map(Arc::new))
             .transpose()?;
+        let folder = private_files::temp_dir("wolfden-dll-test-").context("no folder for the test")?;
+        // The library's programs may run under other accounts.
+        searchable_dirs::allow_search(folder.path())?;
         Ok(Runner {
             options,
+            folder,
             library: TypeSpec { name: options.resource_type.clone(), dll_name: dll_name.to_owned() },
             properties,
             has_verifier: wine.is_some() || resmon_verifier::instrumentation::IS_SUPPORTED,
@@ -109,9 +117,12 @@ impl<'a> Runner<'a> {
     pub(super) fn run(&mut self, suite: &Suite, case: &Case) -> CaseReport {
         let obstacles = [
             (!self.can_open, "Open or Close does not work"),
-            (self.question.is_some() || suite.needs_online && !self.can_go_online, "Online or Offline does not work"),
+            (
+                self.question.is_some() || suite.needs_online && !self.can_go_online,
+                "Online, IsAlive or Offline does not work",
+            ),
             (suite.needs_verifier && !self.has_verifier, "libraries cannot be instrumented on this system"),
-            (self.hangs >= MAX_HANGS, "the library hangs; mend that first"),
+            (self.hangs >= MAX_HANGS, "the library hangs; fix that first"),
         ];
         let verdict = match obstacles.into_iter().find(|(applies, _)| *applies) {
             Some((_, reason)) => Verdict::NotRun(reason.into()),
@@ -219,40 +230,59 @@ impl<'a> Runner<'a> {
         case.name == lifecycle_cases::BASIC || self.options.only.is_some()
     }
 
-    fn run_once(&self, case: &Case) -> Outcome {
-        let (evidence, mut question) = (SharedEvidence::default(), None);
-        let result = wolfden_os::private_files::temp_dir("wolfden-dll-test-")
-            .context("no folder for the test")
-            .and_then(|folder| {
-                // The library's programs may run under other accounts.
-                wolfden_os::searchable_dirs::allow_search(folder.path())?;
-                let _commands = HelperCommands::launch(
-                    self.options.service.as_deref(),
-                    self.options.before.as_deref(),
-                    folder.path(),
-                )?;
-                let mut fixture = CaseFixture {
-                    folder: folder.path().to_owned(),
-                    registry: Registry::new(
-                        self.cluster.clone(),
-                        self.has_providers.then(|| folder.path().to_owned()),
-                        &self.library.name,
-                    ),
-                    hosting: self.hosting.clone(),
-                    library: self.library.clone(),
-                    properties: self.properties.clone(),
-                    evidence: evidence.clone(),
-                    seed: self.options.seed,
-                    site: self.options.site,
-                    next_id: 1,
-                    question: None,
-                };
-                let result = (case.run)(&mut fixture);
-                question = fixture.question;
-                result
-            });
+    fn run_once(&mut self, case: &Case) -> Outcome {
+        let evidence = SharedEvidence::default();
+        let (result, question) = match self.prepare(&evidence) {
+            Ok((mut fixture, _commands)) => ((case.run)(&mut fixture), fixture.question),
+            Err(error) => (Err(error), None),
+        };
         let evidence = std::mem::take(&mut *evidence.lock());
         Outcome { result, evidence, question }
+    }
+
+    fn prepare(&mut self, evidence: &SharedEvidence) -> Result<(CaseFixture, HelperCommands)> {
+        let mut prepared = self.prepare_folders_and_commands();
+        // Cases share a Wine prefix, because a new one takes seconds. But an installer may refuse to run twice.
+        if prepared.is_err() && self.hosting.wine.is_some() {
+            self.hosting.wine = Some(Arc::new(StandaloneSession::start(&self.library.dll_name)?));
+            prepared = self.prepare_folders_and_commands();
+        }
+        let (folders, commands) = prepared?;
+        let fixture = CaseFixture {
+            registry: Registry::new(
+                self.cluster.clone(),
+                self.has_providers.then(|| folders.clone()),
+                &self.library.name,
+            ),
+            folders,
+            hosting: self.hosting.clone(),
+            library: self.library.clone(),
+            properties: self.properties.clone(),
+            evidence: evidence.clone(),
+            seed: self.options.seed,
+            site: self.options.site,
+            next_id: 1,
+            question: None,
+        };
+        Ok((fixture, commands))
+    }
+
+    fn prepare_folders_and_commands(&self) -> Result<(Folders, HelperCommands)> {
+        // Every case has the same paths, because a service that an earlier case has installed may keep them.
+        let root = self.folder.path().join("case");
+        if root.exists() {
+            // Renaming works even if some of the files cannot be removed.
+            let trash = private_files::temp_dir_in(self.folder.path(), "old-")?;
+            std::fs::rename(&root, trash.path().join("case"))?;
+        }
+        let folders = Folders::create(&root).context("no folder for the test")?;
+        if let Some(cluster) = self.cluster.as_ref().filter(|_| self.has_providers) {
+            cluster.lend_disk(1, &folders)?;
+        }
+        let LibraryTest { service, before, .. } = self.options;
+        let commands =
+            HelperCommands::launch(service.as_deref(), before.as_deref(), &folders, self.hosting.wine.as_deref())?;
+        Ok((folders, commands))
     }
 
     /// The cases that sum up what all others have seen on the side.
@@ -295,7 +325,7 @@ impl<'a> Runner<'a> {
 
     /// The findings, errors first; what the user is asked; and whether the type could be tested.
     pub(super) fn finish(mut self) -> (Vec<LocatedFinding>, Option<String>, bool) {
-        self.findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+        self.findings.sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.source().is_none()));
         let is_testable = (self.can_open || self.has_proof) && self.question.is_none();
         (self.findings, self.question, is_testable)
     }

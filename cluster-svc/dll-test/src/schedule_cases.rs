@@ -17,6 +17,7 @@ use super::instrumentation::count;
 use super::ledger_cases::expect_no_leak;
 use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 use super::quorum_cases::{LOSS_TIMEOUT, is_quorum_capable, open_for_arbitration};
+use super::sandbox::Sandbox;
 use super::{Case, CaseResult};
 
 /// At how many calls of Online a thread is held, and of any other entry point.
@@ -323,7 +324,7 @@ fn of_arbitrate(fixture: &mut CaseFixture) -> CaseResult {
         },
     )?;
     arbitrate(&mut first)?;
-    take_device_away(&mut first, &mut second, id)?;
+    take_device_away(fixture, &mut first, &mut second, id)?;
     release(&mut first).and_then(|()| release(&mut second))?;
     fixture.close(first, id)?;
     fixture.close(second, id)?;
@@ -331,7 +332,7 @@ fn of_arbitrate(fixture: &mut CaseFixture) -> CaseResult {
 }
 
 /// Removes the files with which the owner's thread defends the device. If another node wins then, the owner must say so.
-fn take_device_away(owner: &mut Harness, challenger: &mut Harness, id: u128) -> Result<()> {
+fn take_device_away(fixture: &CaseFixture, owner: &mut Harness, challenger: &mut Harness, id: u128) -> Result<()> {
     let activity = owner.activity()?;
     let Some(thread) = activity
         .running
@@ -341,7 +342,11 @@ fn take_device_away(owner: &mut Harness, challenger: &mut Harness, id: u128) -> 
         return Ok(());
     };
     owner.arm(Fault::Outside)?;
-    owner.instruct(Command::RemoveFiles(activity.files.into_iter().map(|(path, _)| path).collect()))?;
+    let sandbox = Sandbox::new(&[fixture.folders.root().to_owned()]);
+    for (path, _) in activity.files {
+        // Under Wine, Z: is the root of the file system.
+        sandbox.remove(path.trim_start_matches("Z:").replace('\\', "/").as_ref())?;
+    }
     let has_won = challenger.call_and_wait(id, EntryPoint::Arbitrate)? == Status::Arbitrated { code: ERROR_SUCCESS };
     let has_one_lost = |owner: &mut Harness| {
         challenger.unsolicited_statuses(Duration::ZERO)?;

@@ -4,18 +4,29 @@
 //! them: the type is registered without its library, and the test's own monitors make the calls.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::sync::{Mutex, PoisonError};
 use std::thread::JoinHandle;
+use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow, bail};
 use cluster_api::codes::win32::ERROR_IO_PENDING;
-use cluster_api::rpc::Response;
+use cluster_api::object::Object;
+use cluster_api::registry::Value;
+use cluster_api::rpc::{Kind, Request, Response};
 use cluster_api::{GroupRef, Guid, Operation};
 use cluster_client::session::Session;
 use cluster_engine::state::properties::{Profile, Timing};
 use cluster_lab::{LabOptions, RunningLab};
 use cluster_view::code_name;
+use resapi_sys_mock::abi::ClusterResourceOnline;
+use tempfile::TempDir;
 use tokio::sync::oneshot;
+
+use super::folders::{DISK_METADATA, Folders, provider_disk};
+use super::instrumentation::POLL_PAUSE;
+use super::monitor_harness::RESPONSE_TIMEOUT;
+use super::registry::provider_address;
 
 const NODES: u32 = 2;
 const GROUP_NAME: &str = "test";
@@ -28,6 +39,8 @@ pub(super) struct TestCluster {
     /// The cluster chooses the ids of its resources; by the test's numbers.
     ids: Mutex<BTreeMap<u128, Guid>>,
     _lab: LabThread,
+    /// Holds the contents of the disks, and so must outlive the lab.
+    devices: TempDir,
 }
 
 /// Stops the lab when dropped.
@@ -62,7 +75,10 @@ impl TestCluster {
         let lab = LabThread { stop: Some(stop), thread: Some(thread) };
         started?;
         let session = Session::open(&url, None).map_err(|code| anyhow!("it answers {}", code_name(code)))?;
-        let cluster = TestCluster { url, session, type_name: type_name.into(), ids: Mutex::default(), _lab: lab };
+        let devices = wolfden_os::private_files::temp_dir("wolfden-disks-")?;
+        wolfden_os::searchable_dirs::allow_search(devices.path())?;
+        let cluster =
+            TestCluster { devices, url, session, type_name: type_name.into(), ids: Mutex::default(), _lab: lab };
         cluster.execute(Operation::CreateGroup { id: Guid::NIL, name: GROUP_NAME.into(), group_type: None })?;
         // A built-in type is there already.
         let _ = cluster.execute(Operation::CreateType {
@@ -82,16 +98,85 @@ impl TestCluster {
             // The library may have done that.
             let _ = self.execute(Operation::DeleteResource { resource: earlier.into() });
         }
-        let (group, type_name) = (GroupRef::Name(GROUP_NAME.into()), self.type_name.as_str().into());
-        let create = Operation::CreateResource { id: Guid::NIL, group, name, type_name, separate_monitor: false };
-        match self.session.execute(create, String::new()) {
-            Ok(Response::Object(created)) => ids.insert(
-                number,
-                created.id.id.parse().ok().context("the test's cluster has made a resource without an id")?,
-            ),
-            other => bail!("the resource cannot be created in the test's cluster: {other:?}"),
-        };
+        ids.insert(number, self.create(name, &self.type_name)?);
         Ok(())
+    }
+
+    fn create(&self, name: String, type_name: &str) -> Result<Guid> {
+        let group = GroupRef::Name(GROUP_NAME.into());
+        let create = Operation::CreateResource {
+            id: Guid::NIL,
+            group,
+            name,
+            type_name: type_name.into(),
+            separate_monitor: false,
+        };
+        match self.session.execute(create, String::new()) {
+            Ok(Response::Object(created)) => {
+                created.id.id.parse().ok().context("the test's cluster has made a resource without an id")
+            }
+            other => bail!("the resource cannot be created in the test's cluster: {other:?}"),
+        }
+    }
+
+    /// Gives a new case the disk of the resource with this number, without the files of earlier cases.
+    pub(super) fn lend_disk(&self, number: u128, folders: &Folders) -> Result<()> {
+        let name = provider_disk(number);
+        let device = self.devices.path().join(&name);
+        if folders.application_folders().contains(&device) {
+            return Ok(());
+        }
+        for entry in fs::read_dir(&device).into_iter().flatten().flatten() {
+            if DISK_METADATA.iter().any(|name| entry.file_name() == *name) {
+                continue;
+            }
+            if entry.file_type()?.is_dir() {
+                fs::remove_dir_all(entry.path())?;
+            } else {
+                fs::remove_file(entry.path())?;
+            }
+        }
+        Ok(folders.add_disk(&name, device)?)
+    }
+
+    /// Makes a resource depend on a disk, an address and a name. These are real, and stay online for later cases.
+    pub(super) fn add_providers(&self, number: u128, folders: &Folders) -> Result<()> {
+        self.lend_disk(number, folders)?;
+        let device = self.devices.path().join(provider_disk(number));
+        let [disk, address, name] = ["disk", "address", "name"].map(|kind| format!("test {kind} {number}"));
+        let providers = [
+            (&disk, "Physical Disk", "DiskPath", device.display().to_string(), String::new()),
+            (&address, "IP Address", "Address", provider_address(number.try_into()?).to_string(), String::new()),
+            (&name, "Network Name", "Name", format!("TEST{number}"), format!("[{address}]")),
+        ];
+        for (name, type_name, property, value, expression) in providers {
+            if self.state(name).is_none() {
+                let id = self.create(name.clone(), type_name)?;
+                self.execute(Operation::SetPrivate {
+                    object: Object::Resource(id),
+                    values: vec![(property.into(), Some(Value::sz(&value)))],
+                })?;
+                self.execute(Operation::SetDependencies { dependent: id.into(), expression })?;
+                self.execute(Operation::OnlineResource { resource: id.into(), options: Default::default() })?;
+            }
+            let deadline = Instant::now() + RESPONSE_TIMEOUT;
+            while self.state(name) != Some(ClusterResourceOnline) {
+                if Instant::now() >= deadline {
+                    bail!("'{name}' does not come online in the test's cluster");
+                }
+                std::thread::sleep(POLL_PAUSE);
+            }
+        }
+        let expression = format!("[{disk}] and [{address}] and [{name}]");
+        self.execute(Operation::SetDependencies { dependent: self.ids()[&number].into(), expression })
+    }
+
+    /// `None` if there is no such resource.
+    fn state(&self, resource: &str) -> Option<i32> {
+        match self.session.request(&Request::Find { kind: Kind::Resource, name: resource.into() }) {
+            Ok(Response::Object(found)) => Some(found.state),
+            _ => None,
+        }
     }
 
     pub(super) fn ids(&self) -> BTreeMap<u128, Guid> {

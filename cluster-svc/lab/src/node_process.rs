@@ -27,6 +27,7 @@ use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::oneshot;
 use wolfden_os::lab_clock::{self, ClockKeeper};
+use wolfden_os::node_paths::NodePaths;
 use wolfden_os::private_files;
 
 use super::error::{LabError, NodeFailure};
@@ -347,7 +348,12 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .open(folder.join("service.err"))
         .map_err(io_error)?;
     let (program, base_args) = lab.service_command.split_first().ok_or(NodeFailure::NoProgram)?;
+    let paths = NodePaths::new(&lab.directory.join("shared"), name);
+    if let Err(error) = paths.reset_temp_dir() {
+        tracing::warn!("{} was not emptied: {error}", paths.temp_dir().display());
+    }
     let child = Command::new(program)
+        .envs(paths.temp_variables())
         .args(base_args)
         .args(options)
         .env(lab_clock::VARIABLE, lab.clock_keeper.path())

@@ -33,7 +33,7 @@ impl LabState {
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_DISKS));
         }
         let name = clusres::create_numbered_disk(&shared_dir, number)
-            .map_err(|failure| Refusal::new(failure.code, failure.message))?;
+            .map_err(|failure| Refusal::new(failure.code.get(), failure.message))?;
         self.emit_info(format!("the spare disk {name} was attached to all nodes"), None);
         Ok(())
     }

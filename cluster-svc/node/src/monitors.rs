@@ -451,7 +451,12 @@ impl Monitors {
             None => "the resource is not open in its monitor at this moment; ask again".to_owned(),
         };
         // Asking again does not help with a DLL that Wine has refused, so the client gets the code of that.
-        let load_errors = [win32::ERROR_MOD_NOT_FOUND, win32::ERROR_PROC_NOT_FOUND, win32::ERROR_BAD_EXE_FORMAT];
+        let load_errors = [
+            win32::ERROR_MOD_NOT_FOUND,
+            win32::ERROR_PROC_NOT_FOUND,
+            win32::ERROR_BAD_EXE_FORMAT,
+            win32::ERROR_DLL_INIT_FAILED,
+        ];
         let is_refused_dll = |failure: &u32| control.monitor.kind == MonitorKind::Wine && load_errors.contains(failure);
         let code = open_failure.map(|(failure, _)| *failure).filter(is_refused_dll).unwrap_or(code);
         let result = if is_open { Ok(reply) } else { Err(Refusal::new(code, text).into()) };

@@ -89,6 +89,34 @@ impl Claim {
         }
         self.lock.remove()
     }
+
+    /// Makes dropping the claim release it.
+    pub(crate) fn release_on_drop(self, log: resapi::Log) -> HeldClaim {
+        HeldClaim { claim: Some(self), log }
+    }
+}
+
+/// The claim of an online resource, which is released when it is dropped.
+pub(crate) struct HeldClaim {
+    claim: Option<Claim>,
+    log: resapi::Log,
+}
+
+impl std::ops::Deref for HeldClaim {
+    type Target = Claim;
+
+    fn deref(&self) -> &Claim {
+        self.claim.as_ref().expect("only drop takes the claim")
+    }
+}
+
+impl Drop for HeldClaim {
+    fn drop(&mut self) {
+        let path = self.path.record_path();
+        if let Some(Err(error)) = self.claim.take().map(Claim::release) {
+            self.log.warning(format_args!("{} could not be removed (harmless): {error}", path.display()));
+        }
+    }
 }
 
 /// Frees a claim if its holder is frozen. Called when the cluster has moved the holder's resource: on a real network a

@@ -12,8 +12,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 use crate::storage::device::StoragePath;
 use crate::storage::mounts::NodeMounts;
@@ -53,12 +53,12 @@ thread_local! {
 ///
 /// # Errors
 /// `ERROR_INVALID_STATE` if a different environment is already set.
-pub fn init(env: NodeEnvironment) -> Result<(), Failure> {
+pub fn init(env: NodeEnvironment) -> Result {
     let existing = PROCESS_ENVIRONMENT.get_or_init(|| env.clone());
     if *existing == env {
         Ok(())
     } else {
-        Err(Failure::new(
+        Err(Error::new(
             win32::ERROR_INVALID_STATE,
             format!("this process already belongs to node {}; start another process for {}", existing.node, env.node),
         ))
@@ -101,7 +101,7 @@ pub(crate) fn current_resource_id() -> String {
 ///
 /// # Errors
 /// `ERROR_INVALID_STATE` with the name of the variable that is missing.
-pub fn current() -> Result<NodeEnvironment, Failure> {
+pub fn current() -> Result<NodeEnvironment> {
     if let Some(env) = THREAD_ENVIRONMENTS.with_borrow(|stack| stack.last().cloned()) {
         return Ok(env);
     }
@@ -111,10 +111,10 @@ pub fn current() -> Result<NodeEnvironment, Failure> {
     from_variables(|name| std::env::var_os(name))
 }
 
-fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvironment, Failure> {
+fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvironment> {
     let required = |name: &str| {
         lookup(name).filter(|value| !value.is_empty()).ok_or_else(|| {
-            Failure::new(
+            Error::new(
                 win32::ERROR_INVALID_STATE,
                 format!("the environment variable {name} is not set; the Resource Monitor has to set it before it opens resources"),
             )
@@ -125,7 +125,7 @@ fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvir
     let run_dir = PathBuf::from(required(RUN_DIR_VARIABLE)?);
     let guard = match lookup(GUARD_VARIABLE).filter(|value| !value.is_empty()) {
         Some(guard) => PathBuf::from(guard),
-        None => std::env::current_exe().map_err(Failure::from)?,
+        None => std::env::current_exe().map_err(Error::from)?,
     };
     Ok(NodeEnvironment { node: node.to_string_lossy().into_owned(), shared_dir, run_dir, guard })
 }

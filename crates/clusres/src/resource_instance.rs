@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use resapi::{Context, Failure, providers};
+use resapi::{Context, Result, providers};
 
 use crate::environment::{self, NodeEnvironment};
 use crate::network::claim_records;
@@ -24,8 +24,8 @@ impl Instance {
     ///
     /// # Errors
     /// `ERROR_INVALID_STATE` if the environment of this process is not set.
-    pub(crate) fn open(context: Context) -> Result<Instance, Failure> {
-        Ok(Instance { context, env: environment::current()?, id: environment::current_resource_id() })
+    pub(crate) fn open(context: &Context) -> Result<Instance> {
+        Ok(Instance { context: context.clone(), env: environment::current()?, id: environment::current_resource_id() })
     }
 
     /// The name of the resource.

@@ -160,8 +160,8 @@ const fn type_info<T: ResourceType>(dll_name: &'static str) -> TypeInfo {
     }
 }
 
-/// For `validate_property`: refuses a text that the type could never use.
-fn check_syntax(resource_type: &str, name: &str, value: &resapi::Value) -> Result<(), resapi::Failure> {
+/// Refuses a text that the type could never use.
+fn check_syntax<T: resapi::ResourceType>(name: &str, value: &resapi::Value) -> resapi::Result {
     let texts = if let resapi::Value::Sz(text) = value {
         std::slice::from_ref(text)
     } else if let resapi::Value::MultiSz(items) = value {
@@ -169,6 +169,6 @@ fn check_syntax(resource_type: &str, name: &str, value: &resapi::Value) -> Resul
     } else {
         &[]
     };
-    let checked = texts.iter().try_for_each(|text| cluster_api::built_in_values::check(resource_type, name, text));
-    checked.map_err(|reason| resapi::Failure::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
+    let checked = texts.iter().try_for_each(|text| cluster_api::built_in_values::check(T::NAME, name, text));
+    checked.map_err(|reason| resapi::Error::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
 }

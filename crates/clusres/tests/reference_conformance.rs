@@ -95,7 +95,7 @@ fn check_properties<T: ResourceType>() -> usize {
     let resource = cluster.open::<T>("n1", "a resource", &[]);
     let writable = read_properties(&resource, control::CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES);
     let read_only = read_properties(&resource, control::CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES);
-    assert_eq!(writable.len() + read_only.len(), T::PROPERTIES.len());
+    assert_eq!(writable.len() + read_only.len(), <T::Properties as resapi::Properties>::TABLE.len());
     let declared = writable
         .into_iter()
         .map(|property| (property, false))

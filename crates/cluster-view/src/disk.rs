@@ -17,6 +17,8 @@ pub struct DiskView {
     pub signature: u32,
     /// The folder, on the node that answers.
     pub path: String,
+    /// The path for programs and properties. It works on whichever node owns the disk, while the disk is online.
+    pub volume_path: String,
     /// The size of the folder's file system, in bytes; 0 if that is not known.
     pub size: u64,
     /// How much of that is free, in bytes.

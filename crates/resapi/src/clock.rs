@@ -1,4 +1,4 @@
-//! Virtual time: lets a host control how long [`Progress::wait`](crate::Progress::wait) takes.
+//! Virtual time: lets a host control how long [`Worker::sleep`](crate::Worker::sleep) takes.
 //!
 //! The host registers a [`Clock`] for a resource before `Open`, advances it when idle, and checks [`Clock::wakes_at`]
 //! to see whether the resource is sleeping. A resource without a clock waits in real time.
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use resapi_sys_mock::abi::RESOURCE_HANDLE;
 
-use crate::progress::Worker;
+use crate::task::Task;
 
 static CLOCKS: RwLock<BTreeMap<RESOURCE_HANDLE, Arc<Clock>>> = RwLock::new(BTreeMap::new());
 
@@ -23,7 +23,7 @@ pub struct Clock {
 struct State {
     now: u64,
     /// The sleeping workers, each with its wake-up time.
-    sleepers: Vec<(u64, Arc<Worker>)>,
+    sleepers: Vec<(u64, Arc<Task>)>,
 }
 
 impl Clock {
@@ -44,7 +44,7 @@ impl Clock {
     pub fn set(&self, now: u64) {
         let mut state = self.lock();
         state.now = state.now.max(now);
-        let due: Vec<Arc<Worker>> =
+        let due: Vec<Arc<Task>> =
             state.sleepers.extract_if(.., |(until, _)| *until <= now).map(|(_, worker)| worker).collect();
         drop(state);
         due.iter().for_each(|worker| worker.wake());
@@ -62,7 +62,7 @@ impl Clock {
     }
 
     /// Sleeps in virtual time. Returns false if a stop was requested first.
-    pub(crate) fn sleep(&self, worker: &Arc<Worker>, duration: Duration) -> bool {
+    pub(crate) fn sleep(&self, worker: &Arc<Task>, duration: Duration) -> bool {
         let until = {
             let mut state = self.lock();
             let until = state.now.saturating_add(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));

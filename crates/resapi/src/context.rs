@@ -1,15 +1,16 @@
-//! What a resource is given in `open` and keeps: its name, properties, log, registry key and failure notice.
+//! What every method of a resource receives: its name, properties, log, registry key and failure notice.
 
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use resapi_sys_mock::abi::{LOG_ERROR, LOG_INFORMATION, LOG_LEVEL, LOG_SEVERE, LOG_WARNING};
 
+use crate::RegistryKey;
 use crate::arbitration::Arbitration;
 use crate::ffi::host::HostClient;
 use crate::ffi::monitor_callbacks::Monitor;
-use crate::process::Children;
-use crate::{Properties, RegistryKey};
+use crate::guard::Scope;
+use crate::properties::Stored;
 
 /// A resource's environment. Clones share it; usable from any thread.
 #[derive(Clone, Debug)]
@@ -22,11 +23,11 @@ struct Shared {
     name: String,
     type_name: &'static str,
     monitor: Monitor,
-    properties: Properties,
+    properties: Stored,
     key: Option<RegistryKey>,
     notice: Mutex<NoticeState>,
     host: Option<HostClient>,
-    children: Children,
+    scope: Scope,
     /// How many [`crate::Lock`]s exist.
     lock_count: Mutex<usize>,
     arbitration: Arbitration,
@@ -37,11 +38,11 @@ impl Context {
         name: String,
         type_name: &'static str,
         monitor: Monitor,
-        properties: Properties,
+        properties: Stored,
         key: Option<RegistryKey>,
         host: Option<HostClient>,
     ) -> Self {
-        let (notice, children, lock_count, arbitration) = Default::default();
+        let (notice, scope, lock_count, arbitration) = Default::default();
         Self {
             shared: Arc::new(Shared {
                 name,
@@ -51,7 +52,7 @@ impl Context {
                 key,
                 notice,
                 host,
-                children,
+                scope,
                 lock_count,
                 arbitration,
             }),
@@ -68,8 +69,8 @@ impl Context {
         self.shared.type_name
     }
 
-    /// The private properties.
-    pub fn properties(&self) -> &Properties {
+    /// The private properties by name, for those that have no field. [`Context::property`] reads the others.
+    pub fn stored(&self) -> &Stored {
         &self.shared.properties
     }
 
@@ -107,8 +108,8 @@ impl Context {
         self.shared.monitor
     }
 
-    pub(crate) fn children(&self) -> &Children {
-        &self.shared.children
+    pub(crate) fn scope(&self) -> &Scope {
+        &self.shared.scope
     }
 
     pub(crate) fn lock_count(&self) -> MutexGuard<'_, usize> {

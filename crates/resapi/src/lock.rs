@@ -2,7 +2,7 @@
 
 use cluster_api::codes::win32::ERROR_SUCCESS;
 
-use crate::{Context, Failure};
+use crate::{Context, Error, Result};
 
 /// Keeps a resource in locked mode until it is dropped. Made by [`Context::lock`].
 #[derive(Debug)]
@@ -15,22 +15,22 @@ impl Context {
     /// Enters locked mode, as for a backup: the cluster refuses to move the group or take it offline, unless it is told
     /// to ignore locks. `reason` is a number of the type's own. The mode ends with the last lock. Fails with 50 in a
     /// monitor of version 1.
-    pub fn lock(&self, reason: u32) -> Result<Lock, Failure> {
+    pub fn lock(&self, reason: u32) -> Result<Lock> {
         let mut count = self.lock_count();
         match self.monitor().set_locked_mode(Some(reason)) {
             ERROR_SUCCESS => *count += 1,
-            code => return Err(Failure::from_code(code, "the monitor has refused locked mode")),
+            code => return Err(Error::from_code(code, "the monitor has refused locked mode")),
         }
         Ok(Lock { context: self.clone() })
     }
 
     /// Reports that something inside the resource has failed, such as a service in a virtual machine, while the resource
     /// itself works. Its EmbeddedFailureAction decides what follows. Fails with 50 in a monitor of version 1.
-    pub fn report_embedded_failure(&self, failure: &Failure) -> Result<(), Failure> {
+    pub fn report_embedded_failure(&self, failure: &Error) -> Result {
         self.log().error(format_args!("embedded failure: {failure}"));
-        match self.monitor().signal_embedded_failure(failure.code) {
+        match self.monitor().signal_embedded_failure(failure.code.get()) {
             ERROR_SUCCESS => Ok(()),
-            code => Err(Failure::from_code(code, "the monitor has refused an embedded failure")),
+            code => Err(Error::from_code(code, "the monitor has refused an embedded failure")),
         }
     }
 }

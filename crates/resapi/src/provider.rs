@@ -17,7 +17,7 @@ use cluster_api::codes::win32::{
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::{property_list, wide};
 
-use crate::{Context, Failure, RegistryKey, ResourceClass, Value};
+use crate::{Context, Error, RegistryKey, ResourceClass, Result, Value, Worker};
 
 /// How many partitions of a disk are asked for their paths. On Windows the first may be a reserved one without any.
 const MAX_PARTITIONS: u32 = 4;
@@ -31,40 +31,42 @@ pub struct Provider {
     summary: ResourceSummary,
 }
 
-/// The resource's place in its cluster. Call these in `online` or `offline`, never in `open` or a health check.
 impl Context {
-    /// The name of the node that this code runs on.
-    pub fn node(&self) -> Result<String, Failure> {
+    /// The name of the node that this code runs on. Call it in `online`, `offline` or `arbitrate`.
+    pub fn node(&self) -> Result<String> {
         if let Some(scheduler) = &self.arbitration().scheduler {
             return Ok(scheduler.initiator.node.clone());
         }
         Ok(self.describe()?.summary.node)
     }
 
+    fn describe(&self) -> Result<Provider> {
+        let no_cluster = || Error::new(ERROR_NOT_READY, "this host offers no cluster to ask");
+        Provider::describe(self.resource_key().ok_or_else(no_cluster)?, "")
+    }
+}
+
+/// The resource's place in its cluster.
+impl Worker {
     /// The name of the resource's group.
-    pub fn group(&self) -> Result<String, Failure> {
+    pub fn group(&self) -> Result<String> {
         Ok(self.describe()?.summary.group)
     }
 
     /// The resources that this one depends on directly. Of an `or`, some may not be online.
-    pub fn providers(&self) -> Result<Vec<Provider>, Failure> {
+    pub fn providers(&self) -> Result<Vec<Provider>> {
         self.describe()?.providers()
     }
 
     /// Where the nearest online disk that the resource depends on is found on this node. Fails with 5002 if there is none.
-    pub fn disk_path(&self) -> Result<PathBuf, Failure> {
+    pub fn disk_path(&self) -> Result<PathBuf> {
         self.find_in_providers("disk", "a Physical Disk", Provider::path)
     }
 
     /// The nearest online address that the resource depends on, also behind a Network Name. Fails with 5002 if there is
     /// none.
-    pub fn address(&self) -> Result<IpAddr, Failure> {
+    pub fn address(&self) -> Result<IpAddr> {
         self.find_in_providers("address", "an IP Address", Provider::address)
-    }
-
-    fn describe(&self) -> Result<Provider, Failure> {
-        let no_cluster = || Failure::new(ERROR_NOT_READY, "this host offers no cluster to ask");
-        Provider::describe(self.resource_key().ok_or_else(no_cluster)?, "")
     }
 
     /// Searches the online providers, breadth first.
@@ -72,8 +74,8 @@ impl Context {
         &self,
         noun: &str,
         remedy: &str,
-        read: impl Fn(&Provider) -> Result<Option<T>, Failure>,
-    ) -> Result<T, Failure> {
+        read: impl Fn(&Provider) -> Result<Option<T>>,
+    ) -> Result<T> {
         let (mut queue, mut seen) = (VecDeque::from(self.providers()?), BTreeSet::new());
         while let Some(provider) = queue.pop_front() {
             if provider.is_online() && seen.insert(provider.id.clone()) {
@@ -85,7 +87,7 @@ impl Context {
         }
         let message =
             format!("the resource depends on no {noun} that is online: add a dependency on {remedy} of its group");
-        Err(Failure::new(ERROR_DEPENDENCY_NOT_FOUND, message))
+        Err(Error::new(ERROR_DEPENDENCY_NOT_FOUND, message))
     }
 }
 
@@ -106,7 +108,7 @@ impl Provider {
     }
 
     /// Its class, as its library reports it.
-    pub fn class(&self) -> Result<ResourceClass, Failure> {
+    pub fn class(&self) -> Result<ResourceClass> {
         let output = self.control(CLUSCTL_RESOURCE_GET_CLASS_INFO, &[])?;
         let number = output.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes));
         let known = [ResourceClass::Unknown, ResourceClass::Storage, ResourceClass::Network];
@@ -114,7 +116,7 @@ impl Provider {
     }
 
     /// One of its private properties, read-only ones included; `None` if it has none of this name.
-    pub fn property(&self, name: &str) -> Result<Option<Value>, Failure> {
+    pub fn property(&self, name: &str) -> Result<Option<Value>> {
         for code in [CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES] {
             let output = self.control(code, &[])?;
             let list = property_list::parse(&output).unwrap_or_default();
@@ -126,7 +128,7 @@ impl Provider {
     }
 
     /// Where it is found on this node, if it is a disk and mounted.
-    pub fn path(&self) -> Result<Option<PathBuf>, Failure> {
+    pub fn path(&self) -> Result<Option<PathBuf>> {
         if self.class()? != ResourceClass::Storage {
             return Ok(None);
         }
@@ -149,7 +151,7 @@ impl Provider {
     }
 
     /// Its private property `Address`, if that is an IP address.
-    pub fn address(&self) -> Result<Option<IpAddr>, Failure> {
+    pub fn address(&self) -> Result<Option<IpAddr>> {
         if self.class()? != ResourceClass::Network {
             return Ok(None);
         }
@@ -159,26 +161,26 @@ impl Provider {
     }
 
     /// The resources that it depends on directly.
-    pub fn providers(&self) -> Result<Vec<Provider>, Failure> {
+    pub fn providers(&self) -> Result<Vec<Provider>> {
         self.summary.providers.iter().map(|id| Provider::describe(&self.key, id)).collect()
     }
 
-    fn describe(key: &RegistryKey, id: &str) -> Result<Provider, Failure> {
+    fn describe(key: &RegistryKey, id: &str) -> Result<Provider> {
         let output = key.query_cluster(id, DESCRIBE_RESOURCE, &[]);
         let summary = output.and_then(|output| ResourceSummary::decode(&output).ok_or(ERROR_INVALID_DATA));
         let summary =
-            summary.map_err(|code| Failure::from_code(code, "the cluster cannot be asked about the resource"))?;
+            summary.map_err(|code| Error::from_code(code, "the cluster cannot be asked about the resource"))?;
         Ok(Provider { key: key.clone(), id: id.to_owned(), summary })
     }
 
     /// The output of a control code; empty if its library does not know the code.
-    fn control(&self, code: u32, input: &[u8]) -> Result<Vec<u8>, Failure> {
+    fn control(&self, code: u32, input: &[u8]) -> Result<Vec<u8>> {
         match self.key.query_cluster(&self.id, code, input) {
             Ok(output) => Ok(output),
             Err(ERROR_INVALID_FUNCTION) => Ok(Vec::new()),
             Err(status) => {
                 let code = cluster_api::codes::control::name(code).unwrap_or("a control code");
-                Err(Failure::from_code(status, &format!("'{}' has refused {code}", self.name())))
+                Err(Error::from_code(status, &format!("'{}' has refused {code}", self.name())))
             }
         }
     }

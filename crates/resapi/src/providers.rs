@@ -1,5 +1,5 @@
 //! A resource's dependencies, read from its key, and how they are matched in the cluster's tables. For the built-in types:
-//! others use [`Context::providers`], which also works in a real cluster.
+//! others use [`crate::Worker::providers`], which also works in a real cluster.
 //!
 //! The key of a resource holds `DependencyExpression`, such as `([id] or [id]) and [id]` (reference 03.1, 03.4). A resource
 //! library sees nothing of other resources but what they publish themselves, so a Network Name finds its addresses, and an

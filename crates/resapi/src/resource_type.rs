@@ -1,40 +1,39 @@
 //! The portable trait: a resource type's attributes as constants, its lifecycle as methods.
-//!
-//! # Resource lifecycle
-//! ```text
-//! open -> (arbitrate) -> online -> looks_alive / is_alive ... -> offline -> close
-//!                           |              |                        |
-//!                           +---- terminate may come at any time ---+
-//! ```
-//! `open` runs on every possible owner node, `online` only on the one that owns the resource. Methods of one
-//! resource never overlap, except `terminate`, which may overlap every other one but `open` and `close`; that is
-//! why all of them take `&self`. Different resources of the same type run at the same time, so statics must be
-//! shared with care (reference 01.3).
-//!
-//! `online` and `offline` may block: they run on their own worker thread, and the cluster gets 997 (pending). All other
-//! methods run on the monitor's thread and should return within 300 ms.
 
 use resapi_sys_mock::abi;
 
-use crate::{Context, Failure, Progress, Properties, Property, QuorumLost, Value};
+use crate::{Context, Decline, Error, Properties, QuorumLost, Result, Worker};
 
 /// The [`ResourceType::NAME`] of a catch-all type, which serves names that no other type in its library has.
 pub const ANY_TYPE: &str = "*";
 
-/// A resource type. Implement it, then export it with [`crate::export!`].
+/// A resource type. Implement it, then export it with [`crate::export!`]. The [crate's page](crate) has an example.
 ///
-/// A panic in any method is caught: the resource fails with 5930 and a line in the cluster log.
+/// ```text
+/// open -> (arbitrate) -> online -> looks_alive, is_alive ... -> offline -> drop
+/// |                            |<----------- Running ----------->|            |
+/// |<--------------------------------- Self ---------------------------------->|
+/// ```
+///
+/// `Self` exists on every possible owner, from Open to Close. [`Self::Running`] exists only while the resource is
+/// online on this node. `online` and `offline` run on a worker thread and may block. The other methods should return
+/// within 300 ms (reference 01.3). Several resources of one type run at the same time, in one process.
+///
+/// # Terminate
+/// The cluster can terminate a resource at any time, and most types need no code for that. Terminate takes four steps:
+///
+/// 1. It cancels the current call, so [`Worker::checkpoint`] and [`Worker::sleep`] return an error.
+/// 2. It runs the cleanup of every [`Guard`](crate::Guard), newest first, which kills every [`Process`](crate::Process).
+/// 3. It waits for the call to return, and drops `Running`. A hung health check delays this until DeadlockTimeout.
+/// 4. It calls [`Self::terminate`].
+///
+/// # Panics and crashes
+/// A panic is logged and becomes error 5930. If the call held `Running`, the resource fails. When a node or its monitor
+/// crashes, each `Process` dies with it but no cleanup runs, so `online` must tolerate leftover files.
+#[allow(unused_variables)]
 pub trait ResourceType: Sized + Send + Sync + 'static {
-    /// Exact name of the type, as registered in the cluster. Case-insensitive.
+    /// The name under which the type is registered in the cluster. Case does not matter.
     const NAME: &'static str;
-
-    /// The private properties, declared once. This table drives validation, defaults and all private-property control
-    /// codes.
-    const PROPERTIES: &'static [Property] = &[];
-
-    /// Keep values that [`Self::PROPERTIES`] does not declare: they are stored unchecked and shown with the others
-    /// (as scripts add properties of their own). Otherwise they are refused with 87.
-    const ACCEPTS_UNKNOWN_PROPERTIES: bool = false;
 
     /// The type implements [`Self::arbitrate`] and [`Self::release`] and can be the quorum resource.
     const QUORUM_CAPABLE: bool = false;
@@ -47,85 +46,95 @@ pub trait ResourceType: Sized + Send + Sync + 'static {
     const REQUIRED_DEPENDENCIES: &'static [Required] = &[];
 
     /// Control codes that take longer than an entry point should (300 ms). A version 3 monitor gets their result
-    /// asynchronously, from a separate thread; other monitors call [`Self::control`] as for any other code.
+    /// asynchronously, from a separate thread; other monitors call [`Self::resource_control`] as for any other code.
     const SLOW_CONTROLS: &'static [u32] = &[];
 
-    /// Creates the instance, in the offline state. Called once per resource and monitor, on every possible owner
-    /// node, before anything else. Do not start anything here.
-    fn open(context: Context) -> Result<Self, Failure>;
+    /// The private properties: a struct with [`#[derive(Properties)]`](crate::properties), or `()`.
+    type Properties: Properties;
 
-    /// Brings the resource into service; `Ok` means Online. Runs on a worker thread and may block; properties were just
-    /// reloaded and validated. Call [`Progress::checkpoint`] at least every few seconds (PendingTimeout applies between
-    /// checkpoints) and return when a stop is requested.
-    fn online(&self, progress: &Progress) -> Result<(), Failure>;
+    /// What exists only while the resource is online on this node. Dropping it must stop the resource.
+    type Running: Send + 'static;
 
-    /// Quick check, every 5 s by default while Online; not called if a [`crate::FailureNotice`] was requested. `false`
-    /// only triggers [`Self::is_alive`].
-    fn looks_alive(&self) -> bool {
+    /// Creates the instance without starting anything. The properties may not be set yet.
+    fn open(cx: &Context) -> Result<Self>;
+
+    /// Starts the resource, and returns when it is ready to serve clients.
+    ///
+    /// An early return drops what has been started so far. The resource fails if PendingTimeout (3 minutes by default)
+    /// passes without a [`Worker::checkpoint`].
+    fn online(&self, properties: Self::Properties, cx: &Worker) -> Result<Self::Running>;
+
+    /// Checks the resource quickly, every 5 s by default. `false` only triggers [`Self::is_alive`].
+    ///
+    /// It is not called for a resource with a [`Process`](crate::Process) or a [`FailureNotice`](crate::FailureNotice),
+    /// which report a failure at once.
+    fn looks_alive(&self, running: &mut Self::Running, cx: &Context) -> bool {
         true
     }
 
-    /// Thorough check, every 60 s by default while Online. An error fails the resource: it is terminated and the
-    /// restart policy decides.
-    fn is_alive(&self) -> Result<(), Failure>;
+    /// Checks the resource thoroughly, every 60 s by default. After an error the cluster terminates the resource, and
+    /// then restarts it or fails its group over.
+    fn is_alive(&self, running: &mut Self::Running, cx: &Context) -> Result;
 
-    /// Takes the resource out of service gracefully, so another node can take over. Runs on a worker thread and may
-    /// block, like [`Self::online`]; an error leads to [`Self::terminate`], except [`Failure::busy`] and
-    /// [`Failure::destination_rejected`].
-    fn offline(&self, progress: &Progress) -> Result<(), Failure>;
+    /// Lets the resource decline an Offline request and stay online.
+    fn before_offline(&self, running: &mut Self::Running, cx: &Worker) -> Result<(), Decline> {
+        Ok(())
+    }
 
-    /// Stops at once, without waiting for clean-up. May overlap any other method, itself included, and must be safe to
-    /// call when nothing runs.
+    /// Stops the resource gracefully. An early return drops `running`, which stops the resource by force.
+    fn offline(&self, running: Self::Running, cx: &Worker) -> Result;
+
+    /// Gives up what `Running` does not own, such as a reservation.
     ///
-    /// A running `online` or `offline` has its stop requested just before. If it is still running, `terminate` is
-    /// called once more when it has returned, so whatever it started meanwhile is stopped too; the cluster waits for
-    /// that. After each call the resource's [`crate::process`]es are killed.
-    fn terminate(&self);
+    /// This is the last step of Terminate, and also serves an Offline request when nothing is running. It is called on
+    /// passive nodes too, so it must act only on this node's state. It may overlap `arbitrate` and controls.
+    fn terminate(&self, cx: &Context) {}
 
-    /// Checks a new value that has passed the rules of [`Self::PROPERTIES`], before anything is stored. `name` is spelt
-    /// as declared; for a deletion `value` is the default. The message of an error reaches the user.
-    fn validate_property(&self, _name: &str, _value: &Value) -> Result<(), Failure> {
+    /// Checks the properties against each other: before a change is stored, provided that all required ones are set,
+    /// and before each `online`. The message of an error reaches the user.
+    fn validate_properties(&self, proposed: &Self::Properties) -> Result {
         Ok(())
     }
 
-    /// Checks the properties against each other, as they would be after a change that has passed
-    /// [`Self::validate_property`], and again before each `online`. A required one may not be set yet. The message of an
-    /// error reaches the user.
-    fn validate_properties(&self, _proposed: &Properties) -> Result<(), Failure> {
-        Ok(())
+    /// Applies a change to an `immediate` property, even one that arrived during `online`. The other fields still have
+    /// the values that `online` received.
+    fn properties_changed(&self, running: &mut Self::Running, properties: Self::Properties, cx: &Context) {}
+
+    /// Handles a control code, other than those for properties, class and required dependencies (reference 01.8).
+    ///
+    /// `running` is `None` unless the resource is online on this node, and always for [`Self::SLOW_CONTROLS`]. The code
+    /// of an error goes to the caller, and its message to the log.
+    fn resource_control(
+        &self,
+        running: Option<&mut Self::Running>,
+        code: u32,
+        input: &[u8],
+        cx: &Context,
+    ) -> Result<Control> {
+        Ok(Control::Default)
     }
 
-    /// A client has changed a property that is [`Property::immediate`]. The getter returns the new value.
-    fn property_changed(&self, _name: &str) {}
-
-    /// Handles a resource control code that the property table does not (reference 01.8).
-    fn control(&self, _code: u32, _input: &[u8]) -> Control {
-        Control::Default
+    /// Handles a control code that is addressed to the type.
+    fn resource_type_control(code: u32, input: &[u8]) -> Result<Control> {
+        Ok(Control::Default)
     }
 
-    /// Handles a type control code.
-    fn type_control(_code: u32, _input: &[u8]) -> Control {
-        Control::Default
-    }
-
-    /// Acquires the quorum and starts defending it. Use [`Context::clock`], [`Context::device`] and
-    /// [`Context::start_defender`], which reports a loss; or keep `lost` and call it if the quorum is later lost.
-    fn arbitrate(&self, _lost: QuorumLost) -> Result<(), Failure> {
+    /// Acquires the quorum device and starts defending it. This precedes `online`, so its state belongs in `Self`.
+    ///
+    /// Use [`Context::clock`], [`Context::device`] and [`Context::start_defender`], which reports a loss. A type with its
+    /// own thread keeps `lost` and reports the loss itself.
+    fn arbitrate(&self, properties: Self::Properties, lost: QuorumLost, cx: &Context) -> Result {
         Err(not_quorum_capable())
     }
 
-    /// Stops defending the quorum, and gives the device up. A defender has been stopped and joined.
-    fn release(&self) -> Result<(), Failure> {
+    /// Gives the quorum device up. The defender has already stopped.
+    fn release(&self, cx: &Context) -> Result {
         Err(not_quorum_capable())
     }
-
-    /// Destroys the instance, after `terminate` if it was not offline. Called when the resource is deleted or the
-    /// monitor stops.
-    fn close(self) {}
 }
 
-fn not_quorum_capable() -> Failure {
-    Failure::new(
+fn not_quorum_capable() -> Error {
+    Error::new(
         cluster_api::codes::win32::ERROR_NOT_QUORUM_CAPABLE,
         "this type cannot be the quorum resource: choose a disk or a file share witness",
     )
@@ -183,8 +192,6 @@ pub enum Control {
     Done(Vec<u8>),
     /// Stored, takes effect when the resource is next brought online (5024).
     Stored,
-    /// Refused: the code goes to the caller; the message into the log, and to users of REST and the command line.
-    Refused(Failure),
 }
 
 impl Control {

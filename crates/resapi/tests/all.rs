@@ -4,6 +4,7 @@
 mod child_processes;
 mod controls;
 mod defender;
+mod guards;
 mod lifecycle;
 mod property_rules;
 // A disk is a folder, and Miri has no file system.

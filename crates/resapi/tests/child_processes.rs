@@ -5,52 +5,77 @@ use std::time::{Duration, Instant};
 use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED, ERROR_TIMEOUT};
 use resapi::process::{Exit, Signal};
 use resapi::testing::{self, Outcome, WAIT};
-use resapi::{Context, Failure, Process, Program, Progress, Property, ResourceType, Value};
+use resapi::{Context, Process, Program, Properties, ResourceType, Result, Value, Worker};
 use test_requirements::requires;
 
-/// Runs the script Setup to its end, and then Server. Its `terminate` does nothing.
-struct Shell(Context, Process);
+/// Runs the script Setup to its end, and then Server.
+struct Shell;
 
-impl Shell {
-    fn script(&self, name: &str) -> Program {
-        let text = |name| self.0.properties().text(name);
-        Program::new(text("Shell")).arg("-c").arg(text(name)).account(text("Account")).env("WORD", "word")
+impl Settings {
+    fn script(&self, text: &str) -> Program {
+        Program::new(&self.shell).args(["-c", text]).account(&self.account).env("WORD", "word")
     }
+
+    /// `Impatient` names the step that gets little time.
+    fn limit(&self, step: &str) -> Duration {
+        if self.impatient == step { Duration::from_millis(50) } else { WAIT }
+    }
+}
+
+struct Server {
+    process: Process,
+    settings: Settings,
+}
+
+#[derive(Properties)]
+struct Settings {
+    #[property(default = "sh")]
+    shell: String,
+    #[property(default = "")]
+    account: String,
+    #[property(default = "")]
+    setup: String,
+    #[property(default = "")]
+    server: String,
+    #[property(default = "")]
+    check: String,
+    #[property(default = "")]
+    impatient: String,
+    ready: Option<String>,
+    stop: Option<String>,
 }
 
 impl ResourceType for Shell {
-    const NAME: &'static str = "Shell";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Shell").or("sh"),
-        Property::text("Account"),
-        Property::text("Setup"),
-        Property::text("Server"),
-        Property::text("Check"),
-        Property::text("Impatient"),
-    ];
+    const NAME: &str = "Shell";
+    type Properties = Settings;
+    type Running = Server;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self(context.clone(), Process::new(&context)))
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.script("Setup").run(&self.0, progress)?;
-        self.1.start(&self.script("Server").stop_signal(Signal::Hangup), progress)
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Server> {
+        settings.script(&settings.setup).run(settings.limit("setup"), cx)?;
+        let process = Process::spawn(&settings.script(&settings.server).stop_signal(Signal::Hangup), cx)?;
+        if let Some(ready) = &settings.ready {
+            process.wait_until_ready(settings.limit("start"), cx, || settings.script(ready).run(WAIT, cx))?;
+        }
+        Ok(Server { process, settings })
     }
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.1.check()?;
-        let output = self.script("Check").output(&self.0, self.timeout())?;
+
+    fn is_alive(&self, server: &mut Server, cx: &Context) -> Result {
+        let Server { process, settings } = server;
+        process.check()?;
+        let output = settings.script(&settings.check).output(settings.limit("check"), cx)?;
         assert_eq!((output.exit, output.text.as_str()), (Exit::Code(3), "word\nerror\n"));
         Ok(())
     }
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        self.1.stop(self.timeout(), progress)
-    }
-    fn terminate(&self) {}
-}
 
-impl Shell {
-    fn timeout(&self) -> Duration {
-        if self.0.properties().text("Impatient").is_empty() { WAIT } else { Duration::from_millis(50) }
+    fn offline(&self, server: Server, cx: &Worker) -> Result {
+        let Server { process, settings } = server;
+        let Some(stop) = &settings.stop else { return process.stop(settings.limit("stop"), cx) };
+        let command = settings.script(stop).arg(process.id().to_string());
+        process.stop_with(WAIT, cx, || command.run(WAIT, cx))
     }
 }
 
@@ -113,7 +138,8 @@ fn stop_sends_the_chosen_signal_and_kills_after_the_timeout() {
         assert!(resource.has_logged(logged) && !is_running(&ids[1]), "{:?}", resource.log());
     };
     check("echo goodbye; exit", "", "sh: goodbye");
-    check("", "yes", "sh did not stop within 50ms and is killed");
+    check("", "stop", "sh did not stop within 50ms");
+    check("", "stop", ") was killed");
 }
 
 #[test]
@@ -160,7 +186,33 @@ fn a_program_runs_under_its_account_or_not_at_all() {
 fn output_is_returned_unless_the_program_takes_too_long() {
     let resource = open(&[("Server", FAMILY), ("Check", "echo $WORD; echo error >&2; exit 3")]);
     assert!(resource.online() == Outcome::Online && resource.is_alive(), "{:?}", resource.log());
-    let resource = open(&[("Server", FAMILY), ("Check", "sleep 600"), ("Impatient", "yes")]);
+    let resource = open(&[("Server", FAMILY), ("Check", "sleep 600"), ("Impatient", "check")]);
     assert!(resource.online() == Outcome::Online && !resource.is_alive());
     assert!(resource.has_logged(&format!("sh did not end within 50ms (error {ERROR_TIMEOUT}")), "{:?}", resource.log());
+}
+
+#[test]
+fn a_hung_start_fails_with_the_last_check_and_is_killed() {
+    let resource = open(&[("Server", FAMILY), ("Ready", "echo still loading; exit 1"), ("Impatient", "start")]);
+    assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_TIMEOUT));
+    let reason = "sh was not ready within 50ms: sh ended with exit code 1; its last line was: still loading";
+    assert!(resource.has_logged(reason) && resource.has_logged(") was killed"), "{:?}", resource.log());
+
+    let resource = open(&[("Setup", FAMILY), ("Impatient", "setup")]);
+    assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_TIMEOUT));
+
+    let resource = open(&[("Server", "exit 4"), ("Ready", "false")]);
+    assert_eq!((resource.online(), resource.error_code()), (Outcome::Failed, ERROR_PROCESS_ABORTED));
+}
+
+#[test]
+fn a_stop_command_replaces_the_signal_unless_it_fails() {
+    let server = format!("trap 'echo by command; exit' USR1; trap 'echo by signal; exit' HUP; {FAMILY}");
+    for (stop, logged) in [("kill -USR1 $0", "sh: by command"), ("false", "sh: by signal")] {
+        let resource = open(&[("Server", &server), ("Stop", stop)]);
+        assert_eq!(resource.online(), Outcome::Online);
+        logged_ids(&resource);
+        assert_eq!(resource.offline(), Outcome::Offline);
+        assert!(resource.has_logged(logged) && !resource.has_logged("killed"), "{:?}", resource.log());
+    }
 }

@@ -9,58 +9,66 @@ use resapi::codes::win32::{
 use resapi::sys::property_list::{self, Format, syntax};
 use resapi::sys::wide;
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Control, Failure, Progress, Property, Required, ResourceClass, ResourceType, Value};
+use resapi::{Context, Control, Error, Properties, Required, ResourceClass, ResourceType, Result, Value, Worker};
 
-struct Site(Context);
+struct Site;
+
+#[derive(Properties)]
+struct Settings {
+    _path: String,
+    #[property(default = 80, range = 1..=65535)]
+    _port: u32,
+    _aliases: Vec<String>,
+    _secret: Vec<u8>,
+    #[property(default = "%TEMP%", expand)]
+    _home: String,
+    #[property(read_only)]
+    hits: u32,
+}
 
 impl ResourceType for Site {
-    const NAME: &'static str = "Site";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Path").required(),
-        Property::number("Port", 80).range(1, 65535),
-        Property::list("Aliases"),
-        Property::bytes("Secret"),
-        Property::expand("Home").or("%TEMP%"),
-        Property::number("Hits", 0).read_only(),
-    ];
+    const NAME: &str = "Site";
     const CLASS: ResourceClass = ResourceClass::Network;
-    const REQUIRED_DEPENDENCIES: &'static [Required] =
-        &[Required::Type("IP Address"), Required::Class(ResourceClass::Storage)];
+    const REQUIRED_DEPENDENCIES: &[Required] = &[Required::Type("IP Address"), Required::Class(ResourceClass::Storage)];
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self(context))
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        let properties = self.0.properties();
-        assert_eq!(properties.text("Home"), "%TEMP%");
-        properties.store("Hits", Value::Dword(properties.number("hits") + 1))
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result {
+        cx.store(Settings::HITS, settings.hits + 1)
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-    fn terminate(&self) {}
-    fn control(&self, code: u32, input: &[u8]) -> Control {
-        match code {
+
+    fn resource_control(&self, _: Option<&mut ()>, code: u32, input: &[u8], cx: &Context) -> Result<Control> {
+        Ok(match code {
             CLUSCTL_RESOURCE_GET_FLAGS => Control::Done(vec![1, 0, 0, 0]),
             CLUSCTL_RESOURCE_SET_NAME => {
-                Control::Refused(Failure::new(ERROR_ACCESS_DENIED, format!("{} bytes of name", input.len())))
+                return Err(Error::new(ERROR_ACCESS_DENIED, format!("{} bytes of name", input.len())));
             }
-            CLUSCTL_RESOURCE_GET_NETWORK_NAME => Control::Done(wide::to_bytes(&self.0.properties().text("Path"))),
+            CLUSCTL_RESOURCE_GET_NETWORK_NAME => Control::Done(wide::to_bytes(&cx.property(Settings::PATH)?)),
             CLUSCTL_RESOURCE_DELETE => Control::done(),
             CLUSCTL_RESOURCE_EVICT_NODE => Control::Stored,
             CLUSCTL_RESOURCE_ADD_OWNER => panic!("told to panic"),
             _ => Control::Default,
-        }
+        })
     }
-    fn type_control(code: u32, _: &[u8]) -> Control {
-        match code {
+
+    fn resource_type_control(code: u32, _: &[u8]) -> Result<Control> {
+        Ok(match code {
             CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2 => Control::done(),
             CLUSCTL_RESOURCE_TYPE_EVICT_NODE => panic!("told to panic"),
             _ => Control::Default,
-        }
+        })
     }
 }
 
@@ -277,27 +285,37 @@ fn class_info_dependencies_and_custom_codes_are_dispatched() {
 }
 
 /// A type that accepts undeclared properties.
-struct Extensible(Context);
+struct Extensible;
+
+#[derive(Properties)]
+struct ExtensibleSettings {
+    #[property(default = 1)]
+    _known: u32,
+    #[property(unknown)]
+    _others: Vec<(String, Value)>,
+}
 
 impl ResourceType for Extensible {
-    const NAME: &'static str = "Open";
-    const PROPERTIES: &'static [Property] = &[Property::number("Known", 1)];
-    const ACCEPTS_UNKNOWN_PROPERTIES: bool = true;
+    const NAME: &str = "Open";
+    type Properties = ExtensibleSettings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self(context))
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        assert_eq!(self.0.properties().get("invented"), Some(Value::Sz("x".into())));
-        self.0.properties().store("Own", Value::ULargeInteger(5))
+
+    fn online(&self, _: ExtensibleSettings, cx: &Worker) -> Result {
+        assert_eq!(cx.stored().get("invented"), Some(Value::Sz("x".into())));
+        cx.stored().store("Own", Value::ULargeInteger(5))
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-    fn terminate(&self) {}
 }
 
 #[test]

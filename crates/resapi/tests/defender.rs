@@ -4,59 +4,66 @@ use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_BUSY, ERROR_OPERATION_ABORTED};
 use resapi::testing::{self, Outcome, Resource, WAIT};
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceType, Value};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Value, Worker};
 
 const FOR_EVER: Duration = Duration::from_secs(1_000_000);
 
 /// Takes the device's lock. `Mode` says what it does otherwise than wait.
 struct Locker(Context);
 
-impl ResourceType for Locker {
-    const NAME: &'static str = "Locker";
-    const PROPERTIES: &'static [Property] = &[Property::text("Mode")];
-    const QUORUM_CAPABLE: bool = true;
+#[derive(Properties)]
+struct Settings {
+    #[property(default = "")]
+    mode: String,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Locker(context))
+impl ResourceType for Locker {
+    const NAME: &str = "Locker";
+    const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(Locker(cx.clone()))
     }
 
-    fn arbitrate(&self, _: QuorumLost) -> Result<(), Failure> {
-        let (context, mode) = (self.0.clone(), self.0.properties().text("Mode"));
+    fn online(&self, _: Settings, _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
+        Ok(())
+    }
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn arbitrate(&self, settings: Settings, _: QuorumLost, cx: &Context) -> Result {
+        let (context, mode) = (cx.clone(), settings.mode);
         if mode == "waits" {
             context.log().info("waiting");
             context.clock().sleep(FOR_EVER)?;
         }
         if !context.device().lock()? {
-            return Err(Failure::new(ERROR_BUSY, "it is locked"));
+            return Err(Error::new(ERROR_BUSY, "it is locked"));
         }
-        self.0.start_defender(move || {
+        cx.start_defender(move || {
             let result =
-                if mode == "loses" { Err(Failure::new(ERROR_BUSY, "taken")) } else { context.clock().sleep(FOR_EVER) };
+                if mode == "loses" { Err(Error::new(ERROR_BUSY, "taken")) } else { context.clock().sleep(FOR_EVER) };
             context.log().info("the defender ends");
             result
         })
     }
 
-    fn release(&self) -> Result<(), Failure> {
-        self.0.log().info("release");
-        self.0.device().unlock().map(drop)
+    fn release(&self, cx: &Context) -> Result {
+        cx.log().info("release");
+        cx.device().unlock().map(drop)
     }
+}
 
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn terminate(&self) {}
-
-    fn close(self) {
+impl Drop for Locker {
+    fn drop(&mut self) {
         assert!(!self.0.is_defending());
         self.0.device().write("closed", "undefended").expect("the lock is ours or free");
     }
@@ -96,29 +103,34 @@ fn offline_and_terminate_join_the_defender() {
 
 #[test]
 fn close_joins_the_defender_first_and_ends_the_lock() {
-    struct Reader(Context);
+    struct Reader;
     impl ResourceType for Reader {
-        const NAME: &'static str = "Reader";
-        fn open(context: Context) -> Result<Self, Failure> {
-            Ok(Reader(context))
+        const NAME: &str = "Reader";
+        type Properties = ();
+        type Running = ();
+
+        fn open(_: &Context) -> Result<Self> {
+            Ok(Self)
         }
-        fn online(&self, _: &Progress) -> Result<(), Failure> {
+
+        fn online(&self, _: (), _: &Worker) -> Result {
             Ok(())
         }
-        fn is_alive(&self) -> Result<(), Failure> {
-            assert_eq!((self.0.device().read("closed")?.as_str(), self.0.device().lock()?), ("undefended", true));
+
+        fn is_alive(&self, _: &mut (), cx: &Context) -> Result {
+            assert_eq!((cx.device().read("closed")?.as_str(), cx.device().lock()?), ("undefended", true));
             Ok(())
         }
-        fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+        fn offline(&self, _: (), _: &Worker) -> Result {
             Ok(())
         }
-        fn terminate(&self) {}
     }
     let owner = open("closed", "");
     assert_eq!(owner.arbitrate(), 0);
     owner.close();
     let reader = testing::open::<Reader>("closed", &[]).expect("it opens");
-    assert!(reader.is_alive(), "{:?}", reader.log());
+    assert!(reader.online() == Outcome::Online && reader.is_alive(), "{:?}", reader.log());
 }
 
 #[test]

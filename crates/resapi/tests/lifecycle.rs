@@ -9,7 +9,7 @@ use resapi::codes::win32::{
     ERROR_RESOURCE_NOT_ONLINE,
 };
 use resapi::testing::{self, Outcome, WAIT};
-use resapi::{Context, Failure, FailureNotice, Progress, Property, QuorumLost, ResourceType, Value};
+use resapi::{Context, Error, FailureNotice, Properties, QuorumLost, ResourceType, Result, Value, Worker};
 
 /// The recorded calls of all resources, in order: resource name and entry.
 static CALL_LOG: Mutex<Vec<(String, String)>> = Mutex::new(Vec::new());
@@ -31,24 +31,22 @@ impl ScriptedResource {
         CALL_LOG.lock().unwrap().push((self.context.name().to_owned(), entry.to_owned()));
     }
 
-    fn run_scripted(&self, method: &str, progress: &Progress) -> Result<(), Failure> {
+    fn run_scripted(&self, method: &str, cx: &Worker) -> Result {
         self.record(method);
-        match self.context.properties().text(method).as_str() {
+        match script(&self.context, method).as_str() {
             "" => Ok(()),
-            "fail" => Err(Failure::new(ERROR_RESOURCE_FAILED, format!("{method} is told to fail"))),
+            "fail" => Err(Error::new(ERROR_RESOURCE_FAILED, format!("{method} is told to fail"))),
             "panic" => panic!("{method} is told to panic"),
             "checkpoints" => {
                 for _ in 0..3 {
-                    if !progress.checkpoint() {
-                        return Err(Failure::stopped());
-                    }
+                    cx.checkpoint()?;
                 }
                 Ok(())
             }
             "wait" => {
-                let is_complete = progress.wait(WAIT);
+                let is_complete = cx.sleep(WAIT).is_ok();
                 self.record(if is_complete { "waited" } else { "woken" });
-                if is_complete { Ok(()) } else { Err(Failure::stopped()) }
+                if is_complete { Ok(()) } else { Err(Error::cancelled()) }
             }
             "notice" => {
                 *self.notice.lock().unwrap() = Some(self.context.failure_notice());
@@ -63,35 +61,43 @@ impl ScriptedResource {
     }
 }
 
-impl ResourceType for ScriptedResource {
-    const NAME: &'static str = "Scripted";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("open"),
-        Property::text("online"),
-        Property::text("offline"),
-        Property::text("is_alive"),
-        Property::text("terminate"),
-        Property::text("close"),
-        Property::number("Size", 7).range(1, 9),
-        Property::text("Needed").or("given").required(),
-    ];
-    const QUORUM_CAPABLE: bool = true;
+#[derive(Properties)]
+struct Settings {
+    _open: Option<String>,
+    _online: Option<String>,
+    _offline: Option<String>,
+    _is_alive: Option<String>,
+    _terminate: Option<String>,
+    _close: Option<String>,
+    #[property(default = 7, range = 1..=9)]
+    _size: u32,
+    needed: String,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        match context.properties().text("open").as_str() {
-            "fail" => Err(Failure::new(ERROR_INVALID_PARAMETER, "told to fail")),
+impl ResourceType for ScriptedResource {
+    const NAME: &str = "Scripted";
+    const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(cx: &Context) -> Result<Self> {
+        match script(cx, "open").as_str() {
+            "fail" => Err(Error::new(ERROR_INVALID_PARAMETER, "told to fail")),
             "panic" => panic!("told to panic"),
-            _ => Ok(Self { context, notice: Mutex::default(), lost: Mutex::default() }),
+            _ => Ok(Self { context: cx.clone(), notice: Mutex::default(), lost: Mutex::default() }),
         }
     }
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.run_scripted("online", progress)
+
+    fn online(&self, _: Settings, cx: &Worker) -> Result {
+        self.run_scripted("online", cx)
     }
-    fn looks_alive(&self) -> bool {
-        self.is_alive().is_ok()
+
+    fn looks_alive(&self, running: &mut (), cx: &Context) -> bool {
+        self.is_alive(running, cx).is_ok()
     }
-    fn is_alive(&self) -> Result<(), Failure> {
-        match self.context.properties().text("is_alive").as_str() {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
+        match script(&self.context, "IsAlive").as_str() {
             "" => Ok(()),
             "fire" => {
                 if let Some(notice) = &*self.notice.lock().unwrap() {
@@ -104,32 +110,42 @@ impl ResourceType for ScriptedResource {
                 Ok(())
             }
             "panic" => panic!("told to panic"),
-            _ => Err(Failure::new(ERROR_RESOURCE_NOT_ONLINE, "told to be dead")),
+            _ => Err(Error::new(ERROR_RESOURCE_NOT_ONLINE, "told to be dead")),
         }
     }
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        self.run_scripted("offline", progress)
+
+    fn offline(&self, _: (), cx: &Worker) -> Result {
+        self.run_scripted("offline", cx)
     }
-    fn terminate(&self) {
+
+    fn terminate(&self, _: &Context) {
         self.record("terminate");
-        if self.context.properties().text("terminate") == "panic" {
+        if script(&self.context, "terminate") == "panic" {
             panic!("told to panic");
         }
     }
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
+
+    fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
         *self.lost.lock().unwrap() = Some(lost);
-        self.record(&format!("arbitrate {}", self.context.properties().text("Needed")));
+        self.record(&format!("arbitrate {}", settings.needed));
         Ok(())
     }
-    fn release(&self) -> Result<(), Failure> {
+
+    fn release(&self, _: &Context) -> Result {
         Ok(())
     }
-    fn close(self) {
+}
+
+impl Drop for ScriptedResource {
+    fn drop(&mut self) {
         self.record("close");
-        if self.context.properties().text("close") == "panic" {
-            panic!("told to panic");
-        }
+        assert_ne!(script(&self.context, "close"), "panic");
     }
+}
+
+/// What the test wants a method to do.
+fn script(cx: &Context, method: &str) -> String {
+    if let Some(Value::Sz(text)) = cx.stored().get(method) { text } else { String::new() }
 }
 
 /// A resource name that no other test uses, so that their recorded calls do not mix.
@@ -206,13 +222,13 @@ fn failed_open_sets_the_last_error() {
 #[test]
 fn error_or_panic_in_is_alive_fails_the_health_check() {
     fn check(is_alive: &str, logged: &str) {
-        let (resource, _) = open_scripted(&[("is_alive", is_alive)]);
+        let (resource, _) = open_scripted(&[("IsAlive", is_alive)]);
         assert_eq!(resource.online(), Outcome::Online);
         assert!(!resource.looks_alive() && !resource.is_alive(), "{is_alive}");
         assert!(resource.has_logged(logged), "{:?}", resource.log());
     }
     check("dead", "IsAlive failed: told to be dead (error 5004");
-    check("panic", "panicked in IsAlive: told to panic");
+    check("panic", "panicked in LooksAlive: told to panic");
 }
 
 #[test]
@@ -241,7 +257,7 @@ fn an_offline_overtakes_a_pending_online() {
         std::thread::yield_now();
     }
     assert_eq!(resource.offline(), Outcome::Offline);
-    assert_eq!(calls_of(&name), ["online", "woken", "offline"]);
+    assert_eq!(calls_of(&name), ["online", "woken", "terminate"]);
     assert_eq!(resource.reports(), [(OFFLINE, 1)]);
 }
 
@@ -280,7 +296,7 @@ fn panics_in_terminate_and_close_are_caught() {
 
 #[test]
 fn a_fired_notice_fails_the_resource() {
-    let (resource, _) = open_scripted(&[("online", "notice"), ("is_alive", "fire")]);
+    let (resource, _) = open_scripted(&[("online", "notice"), ("IsAlive", "fire")]);
     assert_eq!(resource.online(), Outcome::Online);
     assert!(resource.has_failure_event());
     assert!(!resource.wait_for_failure(Duration::ZERO), "not signalled yet");
@@ -299,7 +315,7 @@ fn a_fired_notice_fails_the_resource() {
 
 #[test]
 fn quorum_is_won_and_lost() {
-    let (resource, _) = open_scripted(&[("is_alive", "report lost")]);
+    let (resource, _) = open_scripted(&[("IsAlive", "report lost")]);
     assert!(resource.is_quorum_capable());
     assert_eq!((resource.arbitrate(), resource.is_quorum_lost()), (0, false));
     assert_eq!(resource.online(), Outcome::Online);
@@ -345,38 +361,42 @@ fn online_checks_the_stored_properties() {
 }
 
 /// A type that overrides none of the trait's defaults.
-struct Plain(Context);
+struct Plain;
 
 impl ResourceType for Plain {
-    const NAME: &'static str = "Plain";
+    const NAME: &str = "Plain";
+    type Properties = ();
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self(context))
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        let key = self.0.resource_key().expect("the test host has a registry").create_key("Own\\Deep")?;
+
+    fn online(&self, _: (), cx: &Worker) -> Result {
+        let key = cx.resource_key().expect("the test host has a registry").create_key("Own\\Deep")?;
         key.set_value("Count", &Value::Dword(3))?;
-        assert_eq!(self.0.resource_key().unwrap().keys()?, ["Own"]);
-        self.0.log().info("50% done, %1!s! and %n stay as they are");
-        self.0.properties().text("Undeclared");
+        assert_eq!(cx.resource_key().unwrap().keys()?, ["Own"]);
+        cx.log().info("50% done, %1!s! and %n stay as they are");
+
         Ok(())
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-    fn terminate(&self) {}
 }
 
 #[test]
 fn a_plain_type_is_not_quorum_capable_and_may_use_its_key() {
     let resource = testing::open::<Plain>("plain", &[]).unwrap();
     assert!(!resource.is_quorum_capable());
-    assert_eq!(resource.online(), Outcome::Failed);
+    assert_eq!(resource.online(), Outcome::Online);
     assert!(resource.has_logged("50% done, %1!s! and %n stay as they are"), "{:?}", resource.log());
-    assert!(resource.has_logged("asks for property Undeclared, which PROPERTIES does not declare"));
+
     let deep = resource.registry().unwrap().key("own\\DEEP").unwrap().expect("created while coming online");
     assert_eq!(deep.values().unwrap(), [("Count".to_owned(), Value::Dword(3))]);
 }

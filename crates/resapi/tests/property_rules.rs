@@ -1,39 +1,74 @@
 //! Units, choices, help, and checks across properties.
 
+use std::net::IpAddr;
+use std::path::PathBuf;
+
 use resapi::codes::control::{CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES};
 use resapi::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 use resapi::property_list::{self, Choice, DESCRIBE_PROPERTY_TABLE, Description};
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Failure, Progress, Properties, Property, ResourceType, Value};
+use resapi::{Context, Error, Properties, PropertyValue, ResourceType, Result, Secret, Value, Worker};
 
 struct Pool;
 
-impl ResourceType for Pool {
-    const NAME: &'static str = "Pool";
-    const PROPERTIES: &'static [Property] = &[
-        Property::number("Least", 1),
-        Property::number("Most", 10).range(1, 99).unit("connections").help("The size of the pool."),
-        Property::text("Mode").or("fast").choices(&["smart", "fast"]),
-        Property::number("Level", 0).named_values(&[(0, "off"), (5, "on")]),
-    ];
+#[derive(Debug, PropertyValue)]
+enum Mode {
+    Smart,
+    Fast,
+}
 
-    fn open(_: Context) -> Result<Self, Failure> {
+#[derive(Debug, PropertyValue)]
+enum Level {
+    Off = 0,
+    On = 5,
+}
+
+#[derive(Properties)]
+struct Settings {
+    #[property(default = 1)]
+    least: u32,
+    /// The size of the pool.
+    #[property(default = 10, range = 1..=99, unit = "connections")]
+    most: u32,
+    #[property(default = "fast")]
+    mode: Mode,
+    #[property(default = 0)]
+    level: Level,
+    peer: Option<IpAddr>,
+    password: Option<Secret>,
+    #[property(expand, default = "%CARGO_PKG_NAME%/100%/%NOT SET%")]
+    socket: PathBuf,
+}
+
+impl ResourceType for Pool {
+    const NAME: &str = "Pool";
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(_: &Context) -> Result<Self> {
         Ok(Self)
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result {
+        cx.log().info(format_args!(
+            "{:?}",
+            (settings.mode, settings.level, settings.peer, settings.password, settings.socket)
+        ));
         Ok(())
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-    fn terminate(&self) {}
-    fn validate_properties(&self, proposed: &Properties) -> Result<(), Failure> {
-        match proposed.number("Least") <= proposed.number("Most") {
+
+    fn validate_properties(&self, proposed: &Settings) -> Result {
+        match proposed.least <= proposed.most {
             true => Ok(()),
-            false => Err(Failure::new(ERROR_INVALID_PARAMETER, "Least is above Most")),
+            false => Err(Error::new(ERROR_INVALID_PARAMETER, "Least is above Most")),
         }
     }
 }
@@ -65,6 +100,7 @@ fn only_the_choices_are_accepted() {
     for (name, value, message) in [
         ("Mode", Value::Sz("slow".into()), "property Mode is \"slow\": choose one of smart, fast"),
         ("Level", Value::Dword(1), "property Level is 1: choose one of 0 (off), 5 (on)"),
+        ("Peer", Value::Sz("here".into()), "property Peer: invalid IP address syntax"),
         ("Most", Value::Dword(100), "property Most is 100: choose 1 to 99 connections"),
     ] {
         assert_eq!(set(&pool, &[(name, value)]), ERROR_INVALID_PARAMETER);
@@ -75,9 +111,17 @@ fn only_the_choices_are_accepted() {
 #[test]
 fn the_type_describes_its_table() {
     let (code, output) = testing::open::<Pool>("pool", &[]).unwrap().type_control(DESCRIBE_PROPERTY_TABLE, &[]);
-    let [_, most, mode, level] = &Description::decode(&output)[..] else { panic!("{code}: {output:?}") };
+    let [_, most, mode, level, ..] = &Description::decode(&output)[..] else { panic!("{code}: {output:?}") };
     assert_eq!((most.unit.as_deref(), most.help.as_deref()), (Some("connections"), Some("The size of the pool.")));
     let choice = |name: &str, number| Choice { name: name.into(), number };
     assert_eq!(mode.choices, [choice("smart", None), choice("fast", None)]);
     assert_eq!(level.choices, [choice("off", Some(0)), choice("on", Some(5))]);
+}
+
+#[test]
+fn online_receives_typed_values() {
+    let pool =
+        testing::open::<Pool>("pool", &[("Level", Value::Dword(5)), ("Password", Value::Sz("sesame".into()))]).unwrap();
+    assert_eq!(pool.online(), Outcome::Online);
+    assert!(pool.has_logged(r#"(Fast, On, None, Some([redacted]), "resapi/100%/%NOT SET%")"#), "{:?}", pool.log());
 }

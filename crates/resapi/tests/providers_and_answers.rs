@@ -8,7 +8,7 @@ use std::time::Duration;
 use resapi::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
 use resapi::sys::abi::CLUSRESDLL_STATUS_OFFLINE_BUSY;
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Control, Failure, FailureNotice, Lock, Progress, ResourceType};
+use resapi::{Context, Control, Decline, FailureNotice, Lock, ResourceType, Result, Worker};
 
 const LOCK: u32 = 1;
 const UNLOCK: u32 = 2;
@@ -16,38 +16,49 @@ const FAIL: u32 = 3;
 
 /// Declines its first Offline.
 struct Shop {
-    context: Context,
     notice: FailureNotice,
     locks: Mutex<Vec<Lock>>,
     was_asked: AtomicBool,
 }
 
 impl ResourceType for Shop {
-    const NAME: &'static str = "Shop";
+    const NAME: &str = "Shop";
+    type Properties = ();
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { notice: context.failure_notice(), context, locks: Mutex::default(), was_asked: false.into() })
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(Self { notice: cx.failure_notice(), locks: Mutex::default(), was_asked: false.into() })
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        let context = &self.context;
-        let (path, address) = (context.disk_path()?, context.address()?);
-        context.log().info(format_args!("{} {} {} {address}", context.node()?, context.group()?, path.display()));
+
+    fn online(&self, _: (), cx: &Worker) -> Result {
+        let (path, address) = (cx.disk_path()?, cx.address()?);
+        cx.log().info(format_args!("{} {} {} {address}", cx.node()?, cx.group()?, path.display()));
         Ok(())
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        if self.was_asked.swap(true, Ordering::SeqCst) { Ok(()) } else { Err(Failure::busy("a customer is paying")) }
+
+    fn before_offline(&self, _: &mut (), _: &Worker) -> Result<(), Decline> {
+        if self.was_asked.swap(true, Ordering::SeqCst) {
+            Ok(())
+        } else {
+            Err(Decline::Busy("a customer is paying".into()))
+        }
     }
-    fn terminate(&self) {}
-    fn control(&self, code: u32, _: &[u8]) -> Control {
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn resource_control(&self, _: Option<&mut ()>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
         match code {
-            LOCK => self.locks.lock().unwrap().push(self.context.lock(7).unwrap()),
+            LOCK => self.locks.lock().unwrap().push(cx.lock(7).unwrap()),
             UNLOCK => drop(self.locks.lock().unwrap().pop()),
             _ => self.notice.fire("told to"),
         }
-        Control::done()
+        Ok(Control::done())
     }
 }
 

@@ -1,52 +1,67 @@
 //! Nothing is in service after Terminate, wherever that meets Online.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use resapi::testing::{self, Outcome};
-use resapi::{Context, Control, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Control, Properties, ResourceType, Result, Value, Worker};
 
 /// A control code whose output says whether the service runs, and whether `online` has been entered.
 const GET_STATE: u32 = 0x0120_0001;
 
 /// Starts its service at the end of `online`, without looking for a stop request.
 struct Careless {
-    context: Context,
     is_entered: AtomicBool,
-    is_terminated: AtomicBool,
-    is_running: AtomicBool,
+    is_running: Arc<AtomicBool>,
+}
+
+struct Service(Arc<AtomicBool>);
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        self.0.store(false, Ordering::SeqCst);
+    }
+}
+
+#[derive(Properties)]
+struct Settings {
+    /// How long `online` continues after it is cancelled. With 0 it does not wait to be cancelled.
+    #[property(default = 0)]
+    late_ms: u32,
 }
 
 impl ResourceType for Careless {
-    const NAME: &'static str = "Careless";
-    /// How long `online` goes on after the first `terminate`; 0 for not waiting for one.
-    const PROPERTIES: &'static [Property] = &[Property::number("LateMs", 0)];
+    const NAME: &str = "Careless";
+    type Properties = Settings;
+    type Running = Service;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { context, is_entered: false.into(), is_terminated: false.into(), is_running: false.into() })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self { is_entered: false.into(), is_running: Arc::default() })
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Service> {
         self.is_entered.store(true, Ordering::SeqCst);
-        let late_ms = self.context.properties().number("LateMs");
-        while late_ms > 0 && !self.is_terminated.load(Ordering::SeqCst) {
+        let late_ms = settings.late_ms;
+        while late_ms > 0 && !cx.is_cancelled() {
             std::thread::yield_now();
         }
         std::thread::sleep(Duration::from_millis(late_ms.into()));
         self.is_running.store(true, Ordering::SeqCst);
+        Ok(Service(Arc::clone(&self.is_running)))
+    }
+
+    fn is_alive(&self, _: &mut Service, _: &Context) -> Result {
         Ok(())
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn offline(&self, service: Service, _: &Worker) -> Result {
+        std::mem::forget(service);
         Ok(())
     }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-    fn terminate(&self) {
-        self.is_running.store(false, Ordering::SeqCst);
-        self.is_terminated.store(true, Ordering::SeqCst);
-    }
-    fn control(&self, _: u32, _: &[u8]) -> Control {
-        Control::Done([&self.is_running, &self.is_entered].map(|flag| flag.load(Ordering::SeqCst).into()).to_vec())
+
+    fn resource_control(&self, _: Option<&mut Service>, _: u32, _: &[u8], _: &Context) -> Result<Control> {
+        Ok(Control::Done([&*self.is_running, &self.is_entered].map(|flag| flag.load(Ordering::SeqCst).into()).to_vec()))
     }
 }
 

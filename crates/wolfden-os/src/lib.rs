@@ -2,13 +2,15 @@
 //! file locks, process identity, random numbers, the lab clock, and admission control for listeners. Only the last
 //! two build for Windows too.
 //!
-//! It knows nothing of clusters and depends on none of our other crates.
+//! It also lays out the disks and temporary folders of nodes that share a file system. It depends on none of our other crates.
 #![forbid(unsafe_code)]
 
 pub mod admission;
 #[cfg(unix)]
 pub mod atomic_files;
 pub mod lab_clock;
+#[cfg(unix)]
+pub mod node_paths;
 #[cfg(unix)]
 pub mod private_files;
 #[cfg(unix)]

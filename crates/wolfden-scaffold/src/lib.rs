@@ -79,9 +79,9 @@ impl Names {
 
 /// Names that a package of Rust, a library beside those of Wolfden, or the type in the source cannot have.
 #[rustfmt::skip]
-const RESERVED: [&str; 90] = [
+const RESERVED: &[&str] = &[
     // Packages and libraries.
-    "test", "core", "std", "alloc", "proc-macro", "resapi", "clusapi", "resutils", "wolfden", "wolfden-testing", "tempfile",
+    "test", "core", "std", "alloc", "proc-macro", "resapi", "clusapi", "resutils", "wolfden", "wolfden-testing", "resapi-derive",
     // Rust keywords.
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else", "enum",
     "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro", "match", "mod", "move", "mut",
@@ -91,8 +91,8 @@ const RESERVED: [&str; 90] = [
     "clone", "copy", "default", "drop", "err", "iterator", "none", "ok", "option", "result", "send", "sized", "some", "string",
     "sync", "vec",
     // Identifiers that the project template uses: see the test.
-    "atomic-bool", "cluster", "context", "entry-point", "failure", "fault", "fs", "ordering", "progress", "property",
-    "resource-type", "startup",
+    "buf-read", "buf-reader", "context", "duration", "error", "path-buf", "process", "program", "properties",
+    "resource-type", "running", "sample-server", "settings", "socket-addr", "startup", "tcp-stream", "worker", "write",
 ];
 
 /// Splits a name into lowercase words at spaces, hyphens, underscores, and where an uppercase letter follows a
@@ -122,9 +122,11 @@ fn capitalize(word: &str) -> String {
 /// Path and text of a template.
 type Template = (&'static str, &'static str);
 
-const RUST: [Template; 3] = [
+const RUST: [Template; 5] = [
     ("Cargo.toml", include_str!("../templates/rust/Cargo.toml.in")),
     ("src/lib.rs", include_str!("../templates/rust/src/lib.rs.in")),
+    ("src/bin/sample-server.rs", include_str!("../templates/rust/src/bin/sample-server.rs.in")),
+    ("tests/failover.scenario", include_str!("../templates/rust/tests/failover.scenario.in")),
     ("tests/failover.rs", include_str!("../templates/rust/tests/failover.rs.in")),
 ];
 const C: [Template; 2] =
@@ -148,9 +150,17 @@ pub fn project(names: &Names, language: Language) -> Vec<File> {
         Language::C => (&C, &NATIVE, "make test"),
         Language::Cpp => (&CPP, &NATIVE, "make test"),
     };
+    let verify = match language {
+        Language::Rust => {
+            r#"target/debug/lib@file@.so --property "Program=$PWD/target/debug/sample-server" --property 'Port:DWORD={port}'"#
+        }
+        Language::C | Language::Cpp => "lib@package@.so --property 'Path={dir}/file-{}'",
+    };
     let fill = |text: &str| {
         let pairs = [("@type@", &names.display), ("@package@", &names.package), ("@file@", &names.file)];
-        let text = pairs.iter().fold(text.to_owned(), |text, (placeholder, name)| text.replace(placeholder, name));
+        let text = pairs
+            .iter()
+            .fold(text.replace("@verify@", verify), |text, (placeholder, name)| text.replace(placeholder, name));
         text.replace("@Ident@", &names.ident).replace("@test@", test)
     };
     let templates = language_templates.iter().chain(native).chain(&COMMON);
@@ -182,7 +192,7 @@ mod tests {
 
     #[test]
     fn identifiers_used_by_the_template_are_reserved() {
-        for (path, text) in RUST.iter().filter(|(path, _)| path.ends_with(".rs")) {
+        for (path, text) in RUST.iter().filter(|(path, _)| *path == "src/lib.rs") {
             for line in text.lines().filter(|line| !line.trim_start().starts_with("//")) {
                 // Skip string literals, and take only the first segment of a path.
                 for code in line.split('"').step_by(2) {
@@ -195,7 +205,7 @@ mod tests {
                 }
             }
         }
-        for name in ["Match", "loop", "Static", "Self", "Cluster", "Property", "Context", "Entry Point", "fs"] {
+        for name in ["Match", "loop", "Static", "Self", "Properties", "Context", "Resource Type"] {
             assert!(Names::parse(name).is_err(), "{name}");
         }
     }
@@ -207,7 +217,7 @@ mod tests {
             let files = project(&names, language);
             assert!(files.iter().any(|file| file.path == ".github/workflows/test.yml"));
             for file in files {
-                for placeholder in ["@type@", "@package@", "@file@", "@Ident@", "@test@"] {
+                for placeholder in ["@type@", "@package@", "@file@", "@Ident@", "@test@", "@verify@"] {
                     assert!(
                         !file.text.contains(placeholder) && !file.path.contains(placeholder),
                         "{placeholder} in {}",

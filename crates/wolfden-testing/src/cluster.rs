@@ -115,7 +115,7 @@ impl Cluster {
         self
     }
 
-    /// Makes `Progress::wait` use real time. Use it for a type that waits for something external, such as a child
+    /// Makes `Worker::sleep` use real time. Use it for a type that waits for something external, such as a child
     /// process: in virtual time it would time out before the process had done anything.
     #[must_use]
     pub fn with_real_time_waits(self) -> Cluster {

@@ -5,30 +5,37 @@
 //! judge it: it is the monitor's own code, with health polls, time limits, locked mode and registry checkpoints.
 //!
 //! ```
-//! use resapi::{Context, Failure, Progress, Property, ResourceType};
+//! use std::path::PathBuf;
+//!
+//! use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 //! use wolfden_testing::{Cluster, EntryPoint, Fault};
 //!
 //! /// A file that is there while the resource is online.
-//! struct Flag(Context);
+//! struct Flag;
+//!
+//! #[derive(Properties)]
+//! struct Settings {
+//!     path: PathBuf,
+//! }
 //!
 //! impl ResourceType for Flag {
-//!     const NAME: &'static str = "Flag";
-//!     const PROPERTIES: &'static [Property] = &[Property::text("Path").required()];
+//!     const NAME: &str = "Flag";
+//!     type Properties = Settings;
+//!     type Running = Guard<PathBuf>;
 //!
-//!     fn open(context: Context) -> Result<Self, Failure> {
-//!         Ok(Self(context))
+//!     fn open(_: &Context) -> Result<Self> {
+//!         Ok(Flag)
 //!     }
-//!     fn online(&self, _progress: &Progress) -> Result<(), Failure> {
-//!         Ok(std::fs::write(self.0.properties().text("Path"), "up")?)
+//!     fn online(&self, settings: Settings, cx: &Worker) -> Result<Self::Running> {
+//!         std::fs::write(&settings.path, "up")?;
+//!         cx.guard(settings.path, |path| Ok(std::fs::remove_file(path)?))
 //!     }
-//!     fn is_alive(&self) -> Result<(), Failure> {
-//!         Ok(std::fs::metadata(self.0.properties().text("Path")).map(drop)?)
+//!     fn is_alive(&self, path: &mut Self::Running, _: &Context) -> Result {
+//!         path.metadata()?;
+//!         Ok(())
 //!     }
-//!     fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-//!         Ok(std::fs::remove_file(self.0.properties().text("Path"))?)
-//!     }
-//!     fn terminate(&self) {
-//!         let _ = std::fs::remove_file(self.0.properties().text("Path"));
+//!     fn offline(&self, path: Self::Running, _: &Worker) -> Result {
+//!         path.close()
 //!     }
 //! }
 //!
@@ -62,7 +69,7 @@
 //! log. [`Cluster::kill`] is a power failure: it ends those processes and their children, and calls nothing. What they
 //! have written stays, whether or not it was flushed to the disk.
 //!
-//! Virtual time stops while resource code runs, and advances while it sleeps in `Progress::wait`; `std::thread::sleep`
+//! Virtual time stops while resource code runs, and advances while it sleeps in `Worker::sleep`; `std::thread::sleep`
 //! takes real time ([`Cluster::patience`]). A crash fails the test, and so does a call that can deadlock a real cluster,
 //! in any entry point and on any thread ([`Cluster::allow_call`]). When the cluster is dropped, its resources are
 //! terminated and closed.

@@ -14,14 +14,12 @@ use cluster_engine::state::ClusterState;
 use cluster_sim::World;
 use cluster_sim::quorum_device::Device;
 use resapi::testing::mock_cluster::MockProvider;
+use wolfden_os::node_paths::{self, NodePaths};
 
 pub(crate) const DISK_TYPE: &str = "Physical Disk";
 pub(crate) const ADDRESS_TYPE: &str = "IP Address";
 /// The types that every cluster has, unless the test brings its own of that name.
 pub(crate) const TYPES: [&str; 2] = [DISK_TYPE, ADDRESS_TYPE];
-
-/// What the path of a disk leads to while the disk is not online. A dangling link also refuses `create_dir_all`.
-const NOWHERE: &str = "the disk is not online";
 
 pub(crate) struct Disks {
     dir: PathBuf,
@@ -37,6 +35,10 @@ pub(crate) fn is_provider_type(type_name: &str) -> bool {
 pub(crate) fn new_address() -> Ipv4Addr {
     static COUNT: AtomicU32 = AtomicU32::new(0);
     const HOSTS: u32 = 250;
+    // Other systems have only one loopback address, unless an administrator adds more.
+    if !cfg!(target_os = "linux") {
+        return Ipv4Addr::LOCALHOST;
+    }
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
     let [.., high, low] = std::process::id().wrapping_add(count / HOSTS).to_be_bytes();
     // Labs have their addresses in the lower half.
@@ -55,7 +57,9 @@ impl Disks {
         world.add_device(id, Witness::Disk, timing);
         std::fs::create_dir_all(self.contents(id)).expect("a test needs a writable temporary directory");
         self.mounts.insert(id, BTreeSet::new());
-        self.link(id, &self.path(id), false);
+        // This leaves the volume dangling, so that nothing can be created in its place.
+        self.set_mounted(id, node, true);
+        self.set_mounted(id, node, false);
     }
 
     pub(crate) fn contains(&self, id: Guid) -> bool {
@@ -68,12 +72,12 @@ impl Disks {
 
     /// Where resources find the disk, on whichever node, like a drive letter.
     pub(crate) fn path(&self, id: Guid) -> PathBuf {
-        self.dir.join(format!("volume-{:x}", id.0 as u32))
+        node_paths::volume(&self.dir, &disk_name(id))
     }
 
     /// The path that the disk names to its dependents on a node. It leads to the disk only while that is online there.
     pub(crate) fn path_on(&self, id: Guid, node: NodeId) -> PathBuf {
-        self.dir.join(format!("volume-{:x}-on-{}", id.0 as u32, node.0))
+        self.paths(node).mount_dir().join(disk_name(id))
     }
 
     /// What answers the control codes of a disk or an address; `None` for any other resource.
@@ -87,7 +91,7 @@ impl Disks {
 
     /// The folder with what is stored on the disk.
     pub(crate) fn contents(&self, id: Guid) -> PathBuf {
-        self.dir.join(format!("disk-{:x}", id.0 as u32))
+        self.dir.join(disk_name(id))
     }
 
     /// With `true`, mounts the disks that have come online; with `false`, unmounts those that no longer are.
@@ -102,23 +106,28 @@ impl Disks {
         }
         for (id, node) in changed {
             let nodes = self.mounts.entry(id).or_default();
-            let was_unmounted = nodes.is_empty();
+
             if is_mounting {
                 nodes.insert(node);
             } else {
                 nodes.remove(&node);
             }
-            if was_unmounted != nodes.is_empty() {
-                self.link(id, &self.path(id), is_mounting);
-            }
-            self.link(id, &self.path_on(id, node), is_mounting);
+            self.set_mounted(id, node, is_mounting);
         }
     }
 
-    fn link(&self, id: Guid, path: &Path, is_mounted: bool) {
-        let target = if is_mounted { self.contents(id) } else { Path::new(NOWHERE).join("contents") };
-        // The first time there is no link yet.
-        let _ = std::fs::remove_file(path);
-        std::os::unix::fs::symlink(target, path).expect("a test needs a writable temporary directory");
+    fn set_mounted(&self, id: Guid, node: NodeId, is_mounted: bool) {
+        let paths = self.paths(node);
+        let result =
+            if is_mounted { paths.mount(&disk_name(id), &self.contents(id)) } else { paths.unmount(&disk_name(id)) };
+        result.expect("a test needs a writable temporary directory");
     }
+
+    fn paths(&self, node: NodeId) -> NodePaths {
+        NodePaths::new(&self.dir, &node.0.to_string())
+    }
+}
+
+fn disk_name(id: Guid) -> String {
+    format!("disk-{:x}", id.0 as u32)
 }

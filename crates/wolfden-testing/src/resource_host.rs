@@ -1,7 +1,7 @@
 //! Hosts the real resources: stands between the simulated nodes' engines and one monitor process per resource and node.
 //!
 //! The simulation gives it a turn after every event. A turn ends when no resource code needs real time: it has
-//! returned, is sleeping in `Progress::wait`, is waiting for the cluster registry, or has timed out. Resources run one
+//! returned, is sleeping in `Worker::sleep`, is waiting for the cluster registry, or has timed out. Resources run one
 //! at a time, so a test always produces the same log.
 
 mod reports;
@@ -21,6 +21,7 @@ use cluster_sim::World;
 use cluster_sim::world::external_host::{ExternalHost, HostedCall};
 use resmon::protocol::{LogComponent, RequestId, ToMonitor};
 use tempfile::TempDir;
+use wolfden_os::node_paths::NodePaths;
 
 use crate::Fault;
 use crate::error::StepError;
@@ -91,6 +92,8 @@ pub(crate) struct ResourceHost {
     /// The types that were asked [`TYPE_QUERIES`].
     queried_types: BTreeSet<String>,
     pub(crate) disks: Disks,
+    /// The incarnation of each node for which its temporary folder was last emptied.
+    boots: BTreeMap<NodeId, u64>,
     pending_writes: Vec<PendingWrite>,
     /// The control codes that were sent for a dependent, each with that resource and its request.
     pending_queries: BTreeMap<RequestId, (Key, RequestId)>,
@@ -115,6 +118,7 @@ impl ResourceHost {
         ResourceHost {
             hosted: BTreeMap::new(),
             disks: Disks::new(dir.path()),
+            boots: BTreeMap::new(),
             dir,
             report_sender,
             reports,
@@ -247,6 +251,11 @@ impl ResourceHost {
             return world.report_hosted_status(node, resource, generation, Status::Opened);
         };
         self.end((node, resource));
+        let incarnation = world.machines.get(&node).map_or(0, |machine| machine.incarnation);
+        if self.boots.insert(node, incarnation) != Some(incarnation) {
+            let paths = NodePaths::new(&self.subdir("shared"), &node_name(world, node));
+            paths.reset_temp_dir().expect("a test needs a writable temporary directory");
+        }
         let setup = Setup {
             library,
             resource,

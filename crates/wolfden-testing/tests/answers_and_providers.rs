@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use resapi::{Context, Control, Failure, Progress, Property, Required, ResourceClass, ResourceType};
+use resapi::{Context, Control, Decline, Error, Properties, Required, ResourceClass, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 
 use crate::RESOURCE_FAILED;
@@ -13,49 +13,62 @@ const FAIL_INSIDE: u32 = 0x0120_0001;
 
 /// With `NEEDS_PROVIDERS` it requires a disk and an address, and writes what it finds on the disk.
 struct Shop<const NEEDS_PROVIDERS: bool> {
-    context: Context,
     offline_count: AtomicU32,
 }
 
-impl<const NEEDS_PROVIDERS: bool> ResourceType for Shop<NEEDS_PROVIDERS> {
-    const NAME: &'static str = if NEEDS_PROVIDERS { "Store" } else { "Stall" };
-    const PROPERTIES: &'static [Property] =
-        &[Property::number("BusyCount", 0), Property::text("Rejects"), Property::text("Unfit")];
-    const REQUIRED_DEPENDENCIES: &'static [Required] =
-        if NEEDS_PROVIDERS { &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")] } else { &[] };
+#[derive(Properties)]
+struct Settings {
+    #[property(default = 0)]
+    busy_count: u32,
+    #[property(default = "")]
+    rejects: String,
+    #[property(default = "")]
+    unfit: String,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { context, offline_count: 0.into() })
+impl<const NEEDS_PROVIDERS: bool> ResourceType for Shop<NEEDS_PROVIDERS> {
+    const NAME: &str = if NEEDS_PROVIDERS { "Store" } else { "Stall" };
+    const REQUIRED_DEPENDENCIES: &[Required] =
+        if NEEDS_PROVIDERS { &[Required::Class(ResourceClass::Storage), Required::Type("IP Address")] } else { &[] };
+    type Properties = Settings;
+    type Running = Settings;
+
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self { offline_count: 0.into() })
     }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        let (context, node) = (&self.context, self.context.node()?);
-        if node == context.properties().text("Unfit") {
-            return Err(Failure::not_on_this_node("there is no till here"));
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Settings> {
+        let node = cx.node()?;
+        if node == settings.unfit {
+            return Err(Error::not_on_this_node("there is no till here"));
         }
         if NEEDS_PROVIDERS {
-            let (path, address) = (context.disk_path()?, context.address()?);
-            std::fs::write(path.join("facts"), format!("{} on {node} at {address}", context.group()?))?;
+            let (path, address) = (cx.disk_path()?, cx.address()?);
+            std::fs::write(path.join("facts"), format!("{} on {node} at {address}", cx.group()?))?;
         }
+        Ok(settings)
+    }
+
+    fn is_alive(&self, _: &mut Settings, _: &Context) -> Result {
         Ok(())
     }
-    fn is_alive(&self) -> Result<(), Failure> {
+
+    fn before_offline(&self, settings: &mut Settings, cx: &Worker) -> Result<(), Decline> {
+        if cx.request().destination.as_ref() == Some(&settings.rejects) {
+            return Err(Decline::DestinationRejected("too far away".into()));
+        }
+        let is_busy = self.offline_count.fetch_add(1, Ordering::SeqCst) < settings.busy_count;
+        if is_busy { Err(Decline::Busy("a customer is paying".into())) } else { Ok(()) }
+    }
+
+    fn offline(&self, _: Settings, _: &Worker) -> Result {
         Ok(())
     }
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        if progress.request().destination == Some(self.context.properties().text("Rejects")) {
-            return Err(Failure::destination_rejected("too far away"));
-        }
-        let is_busy = self.offline_count.fetch_add(1, Ordering::SeqCst) < self.context.properties().number("BusyCount");
-        if is_busy { Err(Failure::busy("a customer is paying")) } else { Ok(()) }
-    }
-    fn terminate(&self) {}
-    fn control(&self, code: u32, _: &[u8]) -> Control {
+
+    fn resource_control(&self, _: Option<&mut Settings>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
         match code {
-            FAIL_INSIDE => self
-                .context
-                .report_embedded_failure(&Failure::new(31, "the till is stuck"))
-                .map_or_else(Control::Refused, |()| Control::done()),
-            _ => Control::Default,
+            FAIL_INSIDE => cx.report_embedded_failure(&Error::new(31, "the till is stuck")).map(|()| Control::done()),
+            _ => Ok(Control::Default),
         }
     }
 }

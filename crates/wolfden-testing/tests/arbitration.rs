@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE, ERROR_TIMEOUT};
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceType};
+use resapi::{Context, Properties, QuorumLost, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 use wolfden_testing::arbitration::{
     Action, Algorithm, Bounds, CallFault, Error, Faults, Finding, Invariant, Options, Outcome, Story,
@@ -21,50 +21,57 @@ const LEASE: Duration = Duration::from_millis(600);
 /// A lease with compare-and-swap, which is sound unless `Flaw` names one.
 struct Lease(Context);
 
+#[derive(Properties)]
+struct Settings {
+    #[property(default = "")]
+    flaw: String,
+    #[property(default = 700, range = 0..=5_000)]
+    wait_ms: u32,
+}
+
 impl ResourceType for Lease {
-    const NAME: &'static str = "Lease";
-    const PROPERTIES: &'static [Property] = &[Property::text("Flaw"), Property::number("WaitMs", 700).range(0, 5_000)];
+    const NAME: &str = "Lease";
     const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Lease(context))
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(Lease(cx.clone()))
     }
 
-    fn arbitrate(&self, _: QuorumLost) -> Result<(), Failure> {
-        self.acquire()
+    fn online(&self, settings: Settings, _: &Worker) -> Result {
+        self.acquire(settings)
     }
 
-    fn release(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
+        Ok(())
+    }
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn arbitrate(&self, settings: Settings, _: QuorumLost, _: &Context) -> Result {
+        self.acquire(settings)
+    }
+
+    fn release(&self, _: &Context) -> Result {
         self.0.stop_defender();
         Ok(())
     }
-
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        self.acquire()
-    }
-
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn terminate(&self) {}
 }
 
 impl Lease {
-    fn acquire(&self) -> Result<(), Failure> {
+    fn acquire(&self, settings: Settings) -> Result {
         let (context, clock, device) = (self.0.clone(), self.0.clock(), self.0.device());
-        let flaw = context.properties().text("Flaw");
+        let flaw = settings.flaw;
         if context.is_defending() || flaw == "always" {
             return Ok(());
         }
         misbehave(&context, &flaw);
         let before = device.read(RECORD)?;
         if !before.is_empty() {
-            clock.sleep(Duration::from_millis(context.properties().number("WaitMs").into()))?;
+            clock.sleep(Duration::from_millis(settings.wait_ms.into()))?;
         }
         let (since, claim) = (clock.now(), new_claim(&context)?);
         let is_won = match flaw.as_str() {
@@ -79,13 +86,13 @@ impl Lease {
     }
 }
 
-fn defend(context: &Context, flaw: &str, mut since: Duration) -> Result<(), Failure> {
+fn defend(context: &Context, flaw: &str, mut since: Duration) -> Result {
     let (clock, device) = (context.clock(), context.device());
     loop {
         clock.sleep(RENEWAL.min((since + LEASE).saturating_sub(clock.now())))?;
         let started = clock.now();
         if started >= since + LEASE || flaw == "quits" {
-            return Err(Failure::new(ERROR_TIMEOUT, "the lease is over"));
+            return Err(resapi::Error::new(ERROR_TIMEOUT, "the lease is over"));
         }
         let Ok(claim) = device.read(RECORD) else { continue };
         if !claim.starts_with(&context.node()?) {
@@ -115,12 +122,12 @@ fn misbehave(context: &Context, flaw: &str) {
     }
 }
 
-fn new_claim(context: &Context) -> Result<String, Failure> {
+fn new_claim(context: &Context) -> Result<String> {
     Ok(format!("{} at {:?}", context.node()?, context.clock().now()))
 }
 
-fn taken() -> Failure {
-    Failure::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")
+fn taken() -> resapi::Error {
+    resapi::Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")
 }
 
 fn lease(flaw: &str) -> Algorithm {

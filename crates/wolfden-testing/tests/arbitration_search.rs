@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use resapi::codes::win32::ERROR_QUORUM_OWNER_ALIVE;
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceType};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
 use wolfden_testing::arbitration::{Action, Algorithm, Bounds, Faults, Finding, Invariant, Options};
 use wolfden_testing::scenario::{self, Library, Verdict};
 
@@ -13,63 +13,68 @@ const WAIT: Duration = Duration::from_secs(3);
 
 /// One of two algorithms, each flawed unless `Mended` is 1.
 struct FlawedAlgorithm {
-    context: Context,
     /// Its last Arbitrate has succeeded, and Release has not been called since.
     has_won: AtomicBool,
 }
 
-impl ResourceType for FlawedAlgorithm {
-    const NAME: &'static str = "Subtle";
-    const PROPERTIES: &'static [Property] = &[Property::text("Algorithm"), Property::number("Mended", 0)];
-    const QUORUM_CAPABLE: bool = true;
+#[derive(Properties)]
+struct Settings {
+    #[property(default = "")]
+    algorithm: String,
+    #[property(default = false)]
+    mended: bool,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(FlawedAlgorithm { context, has_won: AtomicBool::new(false) })
+impl ResourceType for FlawedAlgorithm {
+    const NAME: &str = "Subtle";
+    const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(_: &Context) -> Result<Self> {
+        Ok(FlawedAlgorithm { has_won: AtomicBool::new(false) })
     }
 
-    fn arbitrate(&self, _: QuorumLost) -> Result<(), Failure> {
-        let context = &self.context;
-        let is_mended = context.properties().number("Mended") == 1;
-        if context.properties().text("Algorithm") == "list" {
-            return acquire_by_list(context, is_mended);
+    fn online(&self, _: Settings, _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
+        Ok(())
+    }
+
+    fn offline(&self, _: (), _: &Worker) -> Result {
+        Ok(())
+    }
+
+    fn arbitrate(&self, settings: Settings, _: QuorumLost, cx: &Context) -> Result {
+        let is_mended = settings.mended;
+        if settings.algorithm == "list" {
+            return acquire_by_list(cx, is_mended);
         }
         self.has_won.store(false, Ordering::Relaxed);
-        if let Err(failure) = acquire_by_lock(context, is_mended) {
-            context.device().unlock()?;
+        if let Err(failure) = acquire_by_lock(cx, is_mended) {
+            cx.device().unlock()?;
             return Err(failure);
         }
         self.has_won.store(true, Ordering::Relaxed);
         Ok(())
     }
 
-    fn release(&self) -> Result<(), Failure> {
-        let device = self.context.device();
+    fn release(&self, cx: &Context) -> Result {
+        let device = cx.device();
         if self.has_won.swap(false, Ordering::Relaxed) {
             // Nothing is noted once another node has written its name.
-            let _ = device.compare_and_swap("holder", &name(&self.context)?, "released");
+            let _ = device.compare_and_swap("holder", &name(cx)?, "released");
         }
         device.unlock().map(drop)
     }
-
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        Ok(())
-    }
-
-    fn terminate(&self) {}
 }
 
 /// A cut ends a lock unknown to its holder, so the next holder waits, unless the device was released.
 ///
 /// The flaw: who is spared the wait leaves the record as it is. When its path is cut, the next does not wait either.
-fn acquire_by_lock(context: &Context, is_mended: bool) -> Result<(), Failure> {
+fn acquire_by_lock(context: &Context, is_mended: bool) -> Result {
     let (device, mut record) = (context.device(), name(context)?);
     require(device.lock()?)?;
     let before = device.read("holder")?;
@@ -92,7 +97,7 @@ fn acquire_by_lock(context: &Context, is_mended: bool) -> Result<(), Failure> {
 /// Challengers append their names to the owner's, which removes them. One that is still listed after its wait takes over.
 ///
 /// The flaw: the owner takes a failed swap for a loss, although a second challenger's name makes it fail too.
-fn acquire_by_list(context: &Context, is_mended: bool) -> Result<(), Failure> {
+fn acquire_by_list(context: &Context, is_mended: bool) -> Result {
     let (device, claim) = (context.device(), format!("{} at {:?}", name(context)?, context.clock().now()));
     let mut list = device.read("list")?;
     if !list.is_empty() {
@@ -115,11 +120,7 @@ fn acquire_by_list(context: &Context, is_mended: bool) -> Result<(), Failure> {
     })
 }
 
-fn defend(
-    context: &Context,
-    mut since: Duration,
-    check: impl Fn(&Context) -> Result<(), Failure> + Send + 'static,
-) -> Result<(), Failure> {
+fn defend(context: &Context, mut since: Duration, check: impl Fn(&Context) -> Result + Send + 'static) -> Result {
     let (own_context, clock) = (context.clone(), context.clock());
     context.start_defender(move || {
         loop {
@@ -132,13 +133,13 @@ fn defend(
     })
 }
 
-fn name(context: &Context) -> Result<String, Failure> {
+fn name(context: &Context) -> Result<String> {
     let initiator = context.device().initiator()?;
     Ok(format!("{}/{}", initiator.node, initiator.connection))
 }
 
-fn require(is_done: bool) -> Result<(), Failure> {
-    if is_done { Ok(()) } else { Err(Failure::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")) }
+fn require(is_done: bool) -> Result {
+    if is_done { Ok(()) } else { Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")) }
 }
 
 /// What the seeds and the exhaustive search find. No call is held up, so the stories need no fault but those of owners.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use cluster_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO;
 use cluster_api::codes::win32::ERROR_SUCCESS;
-use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Properties, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 
 use crate::c_libraries::misbehave_library;
@@ -55,27 +55,32 @@ fn allowed_call_is_only_logged_and_allows_no_other() {
 /// Writes to the registry in Open.
 struct EagerWriter;
 
+#[derive(Properties)]
+struct Settings {
+    #[property(default = 0)]
+    _opened: u32,
+}
+
 impl ResourceType for EagerWriter {
-    const NAME: &'static str = "Eager Writer";
-    const PROPERTIES: &'static [Property] = &[Property::number("Opened", 0)];
+    const NAME: &str = "Eager Writer";
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        context.properties().store("Opened", Value::Dword(1)).map(|()| Self)
+    fn open(cx: &Context) -> Result<Self> {
+        cx.store(Settings::OPENED, 1).map(|()| Self)
     }
 
-    fn online(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn online(&self, _: Settings, _: &Worker) -> Result {
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-
-    fn terminate(&self) {}
 }
 
 #[test]

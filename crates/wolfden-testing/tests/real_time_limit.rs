@@ -4,15 +4,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 use wolfden_testing::Cluster;
 
 /// Comes online in steps, each with a little real work and a second of virtual waiting. While it is online, a thread of
 /// its own writes to the registry. Its Terminate is slow.
-struct RegistryWriter {
-    context: Context,
-    is_stopped: Arc<AtomicBool>,
-}
+struct RegistryWriter;
 
 /// Real time of a step.
 const STEP_DURATION: Duration = Duration::from_millis(50);
@@ -21,24 +18,37 @@ const WRITE_INTERVAL: Duration = Duration::from_millis(5);
 /// Real time that Terminate needs.
 const TERMINATE_DURATION: Duration = Duration::from_millis(200);
 
-impl ResourceType for RegistryWriter {
-    const NAME: &'static str = "Registry Writer";
-    const PROPERTIES: &'static [Property] = &[Property::number("Steps", 0), Property::number("Entries", 0)];
+#[derive(Properties)]
+struct Settings {
+    #[property(default = 0)]
+    steps: u32,
+    #[property(default = 0)]
+    _entries: u32,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { context, is_stopped: Arc::default() })
+impl ResourceType for RegistryWriter {
+    const NAME: &str = "Registry Writer";
+    type Properties = Settings;
+    type Running = Guard<Arc<AtomicBool>>;
+
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        for _ in 0..self.context.properties().number("Steps") {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Guard<Arc<AtomicBool>>> {
+        for _ in 0..settings.steps {
             std::thread::sleep(STEP_DURATION);
-            progress.wait(Duration::from_secs(1));
+            cx.sleep(Duration::from_secs(1))?;
         }
-        self.is_stopped.store(false, Ordering::Relaxed);
-        let (context, is_stopped) = (self.context.clone(), Arc::clone(&self.is_stopped));
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let running = cx.guard(Arc::clone(&is_stopped), |is_stopped| {
+            is_stopped.store(true, Ordering::Relaxed);
+            Ok(())
+        })?;
+        let context = Context::clone(cx);
         std::thread::spawn(move || {
             for entry in 1.. {
-                let written = context.properties().store("Entries", Value::Dword(entry));
+                let written = context.store(Settings::ENTRIES, entry);
                 if is_stopped.load(Ordering::Relaxed) {
                     return;
                 }
@@ -48,20 +58,18 @@ impl ResourceType for RegistryWriter {
                 std::thread::sleep(WRITE_INTERVAL);
             }
         });
+        Ok(running)
+    }
+
+    fn is_alive(&self, _: &mut Guard<Arc<AtomicBool>>, _: &Context) -> Result {
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(())
+    fn offline(&self, running: Guard<Arc<AtomicBool>>, _: &Worker) -> Result {
+        running.close()
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.is_stopped.store(true, Ordering::Relaxed);
-        Ok(())
-    }
-
-    fn terminate(&self) {
-        self.is_stopped.store(true, Ordering::Relaxed);
+    fn terminate(&self, _: &Context) {
         std::thread::sleep(TERMINATE_DURATION);
     }
 }

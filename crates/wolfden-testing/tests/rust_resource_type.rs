@@ -1,64 +1,59 @@
 //! What the author of a resource type can see in a test: polling, waiting, time limits, properties, faults, failover.
 
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+
 use std::time::{Duration, Instant};
 
 use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER};
 use resapi::testing::Outcome;
-use resapi::{Context, Failure, Progress, Property, ResourceType};
+use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 use tempfile::TempDir;
 use wolfden_testing::{Cluster, EntryPoint, Fault};
 
 /// Takes `Seconds` to come online, with a checkpoint every second if `ReportsProgress`. A file that all nodes see exists while it
 /// runs.
-struct Sleeper {
-    context: Context,
-    /// Terminate is also called on nodes where nothing runs, and must not remove the file of another node.
-    has_file: AtomicBool,
+struct Sleeper;
+
+#[derive(Properties)]
+struct Settings {
+    path: PathBuf,
+    #[property(default = 0, range = 0..=3_600)]
+    seconds: u32,
+    #[property(default = true)]
+    reports_progress: bool,
+    #[property(read_only)]
+    _last_node: String,
 }
 
 impl ResourceType for Sleeper {
-    const NAME: &'static str = "Sleeper";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Path").required(),
-        Property::number("Seconds", 0).range(0, 3_600),
-        Property::number("ReportsProgress", 1).range(0, 1),
-        Property::text("LastNode").read_only(),
-    ];
+    const NAME: &str = "Sleeper";
+    type Properties = Settings;
+    type Running = Guard<PathBuf>;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { context, has_file: AtomicBool::new(false) })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let (seconds, reports_progress) =
-            (self.context.properties().number("Seconds"), self.context.properties().number("ReportsProgress") == 1);
-        for _ in 0..seconds {
-            if !progress.wait(Duration::from_secs(1)) || (reports_progress && !progress.checkpoint()) {
-                return Err(Failure::stopped());
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Guard<PathBuf>> {
+        for _ in 0..settings.seconds {
+            cx.sleep(Duration::from_secs(1))?;
+            if settings.reports_progress {
+                cx.checkpoint()?;
             }
         }
-        self.context.log().info("awake");
-        self.context.properties().store("LastNode", resapi::Value::Sz("here".into()))?;
-        self.has_file.store(true, Ordering::Relaxed);
-        Ok(std::fs::write(self.context.properties().text("Path"), "up")?)
+        cx.log().info("awake");
+        cx.store(Settings::LAST_NODE, "here".into())?;
+        std::fs::write(&settings.path, "up")?;
+        cx.guard(settings.path, |path| Ok(std::fs::remove_file(path)?))
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(std::fs::metadata(self.context.properties().text("Path")).map(drop)?)
+    fn is_alive(&self, path: &mut Guard<PathBuf>, _: &Context) -> Result {
+        Ok(path.metadata().map(drop)?)
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        progress.wait(Duration::from_secs(2));
-        self.has_file.store(false, Ordering::Relaxed);
-        Ok(std::fs::remove_file(self.context.properties().text("Path"))?)
-    }
-
-    fn terminate(&self) {
-        if self.has_file.swap(false, Ordering::Relaxed) {
-            let _ = std::fs::remove_file(self.context.properties().text("Path"));
-        }
+    fn offline(&self, path: Guard<PathBuf>, cx: &Worker) -> Result {
+        cx.sleep(Duration::from_secs(2))?;
+        path.close()
     }
 }
 
@@ -141,7 +136,7 @@ fn injected_faults_are_detected_and_recovered_from() {
     cluster.fault_once("S", EntryPoint::Online, Fault::Lie);
     cluster.start_online("S");
     cluster.until("the resource was not restarted", |_| path.exists());
-    assert!(cluster.has_logged("clustered role 'Group' failed: No such file"), "{}", cluster.log());
+    assert!(cluster.has_logged("clustered role 'Group' failed: the resource is not online"), "{}", cluster.log());
     cluster.until_online("S");
     // IsAlive hangs: DeadlockTimeout ends the monitor, and the restart helps.
     let before = cluster.calls("S").len();

@@ -2,12 +2,12 @@
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
-use std::sync::Mutex;
+
 use std::time::Duration;
 
-use resapi::{Context, Failure, Progress, Property, ResourceType};
+use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 use wolfden_testing::{Cluster, EntryPoint, Fault, RecordedCall, seeds};
 
 use crate::c_libraries::quorum_library;
@@ -18,69 +18,58 @@ const PORT: u16 = 5432;
 /// While online it listens, holds a lock on its folder, and has a marker file there, which names the disk's path on
 /// its node. With `TrustsMarker` it takes a marker that it finds for a running server, which is the mistake that a power
 /// failure reveals.
-struct Server {
-    context: Context,
-    running: Mutex<Option<(TcpListener, File)>>,
+struct Server;
+
+struct Running {
+    marker: Guard<PathBuf>,
+    _listener: TcpListener,
+    _lock: File,
 }
 
-impl Server {
-    fn file(&self, name: &str) -> PathBuf {
-        Path::new(&self.context.properties().text("Folder")).join(name)
-    }
+#[derive(Properties)]
+struct Settings {
+    folder: PathBuf,
+    address: String,
+    #[property(default = false)]
+    trusts_marker: bool,
+    #[property(default = false)]
+    starts_daemon: bool,
 }
 
 impl ResourceType for Server {
-    const NAME: &'static str = "Server";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Folder").required(),
-        Property::text("Address").required(),
-        Property::number("TrustsMarker", 0),
-        Property::number("StartsDaemon", 0),
-    ];
+    const NAME: &str = "Server";
+    type Properties = Settings;
+    type Running = Running;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Self { context, running: Mutex::default() })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Self)
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let properties = self.context.properties();
-        if !progress.wait(Duration::from_secs(1)) {
-            return Err(Failure::stopped());
-        }
-        if properties.number("TrustsMarker") == 1 && self.file("marker").exists() {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Running> {
+        cx.sleep(Duration::from_secs(1))?;
+        if settings.trusts_marker && settings.folder.join("marker").exists() {
             return Err(std::io::Error::other("the marker says that a server runs").into());
         }
-        let lock = File::create(self.file("lock"))?;
+        let lock = File::create(settings.folder.join("lock"))?;
         lock.try_lock().map_err(std::io::Error::from)?;
-        let listener = TcpListener::bind((properties.text("Address").as_str(), PORT))?;
-        fs::write(self.file("marker"), self.context.disk_path()?.as_os_str().as_encoded_bytes())?;
-        if properties.number("StartsDaemon") == 1 {
+        let listener = TcpListener::bind((settings.address.as_str(), PORT))?;
+        fs::write(settings.folder.join("marker"), cx.disk_path()?.as_os_str().as_encoded_bytes())?;
+        fs::write(settings.folder.join("temp"), std::env::temp_dir().as_os_str().as_encoded_bytes())?;
+        if settings.starts_daemon {
             let script = r#"setsid sh -c 'sleep 600 & echo $! >"$0"' "$0" >/dev/null 2>&1"#;
-            Command::new("sh").args(["-c", script]).arg(self.file("daemon")).status()?;
+            Command::new("sh").args(["-c", script]).arg(settings.folder.join("daemon")).status()?;
         }
-        *self.running.lock().expect("no panic") = Some((listener, lock));
+        let marker = cx.guard(settings.folder.join("marker"), |marker| Ok(fs::remove_file(marker)?))?;
+        Ok(Running { marker, _listener: listener, _lock: lock })
+    }
+
+    fn is_alive(&self, running: &mut Running, _: &Context) -> Result {
+        Ok(running.marker.metadata().map(drop)?)
+    }
+
+    fn offline(&self, running: Running, _: &Worker) -> Result {
+        drop(running);
         Ok(())
-    }
-
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(fs::metadata(self.file("marker")).map(drop)?)
-    }
-
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.terminate();
-        Ok(())
-    }
-
-    fn terminate(&self) {
-        if self.running.lock().expect("no panic").take().is_some() {
-            let _ = fs::remove_file(self.file("marker"));
-        }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        self.terminate();
     }
 }
 
@@ -271,4 +260,22 @@ fn storm_finds_the_stale_marker_and_its_seed_repeats_it() {
     for fragment in [&format!("with the seed {seed}: when all faults were over, 'S' stayed"), "\nkill ", "\nheal\n"] {
         assert!(first.contains(fragment), "{fragment:?} is not in\n{first}");
     }
+}
+
+#[test]
+fn temporary_folder_belongs_to_a_node_and_lasts_until_it_boots() {
+    let (mut cluster, disk, _) = role(3, &[]);
+    let temp_dir = || PathBuf::from(fs::read_to_string(disk.join("temp")).expect("online has written it"));
+    let file = temp_dir().join("scratch");
+    fs::write(&file, "").expect("the folder exists");
+    cluster.play("kill monitor of S");
+    cluster.pass(Duration::from_secs(30));
+    cluster.until_online("S");
+    assert!(file.exists());
+
+    cluster.kill("n1");
+    cluster.until_online("S");
+    assert!(!file.starts_with(temp_dir()));
+    cluster.start("n1");
+    cluster.until("the boot has not emptied the folder", |_| !file.exists());
 }

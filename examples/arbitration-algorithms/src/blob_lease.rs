@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use resapi::{Context, Failure, Property, ResourceClass};
+use resapi::{Context, Properties, ResourceClass, Result};
 
 use crate::lease::{self, Lease, OWNER};
-use crate::{Algorithm, duration, owned_by_another};
+use crate::{Algorithm, owned_by_another};
 
 const RENEWALS_PER_LEASE: u32 = 3;
 /// How often per lease a challenger asks for it.
@@ -16,14 +16,20 @@ const POLLS_PER_LEASE: u32 = 15;
 
 pub(crate) struct BlobLease<const IS_FLAWED: bool>;
 
-impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
-    const NAME: &'static str = if IS_FLAWED { "Blob Lease Without Expiry" } else { "Blob Lease" };
-    const PROPERTIES: &'static [Property] =
-        &[Property::number("LeaseMs", 15_000).range(15_000, 60_000).help("How long the device keeps a lease")];
-    const CLASS: ResourceClass = ResourceClass::Unknown;
+#[derive(Properties)]
+pub(crate) struct Settings {
+    /// How long the device keeps a lease
+    #[property(name = "LeaseMs", default = 15_000, range = 15_000..=60_000, unit = "ms")]
+    lease: Duration,
+}
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
-        let (clock, device, granted) = (context.clock(), context.device(), duration(context, "LeaseMs"));
+impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
+    const NAME: &str = if IS_FLAWED { "Blob Lease Without Expiry" } else { "Blob Lease" };
+    const CLASS: ResourceClass = ResourceClass::Unknown;
+    type Properties = Settings;
+
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
+        let (clock, device, granted) = (context.clock(), context.device(), settings.lease);
         for _ in 0..=POLLS_PER_LEASE {
             let since = clock.now();
             if device.acquire_lease(granted)? {
@@ -37,13 +43,13 @@ impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
         Err(owned_by_another())
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         context.device().release_lease().map(drop)
     }
 }
 
 /// Renews the lease, and writes the blob under it.
-fn renew(context: &Context) -> Result<bool, Failure> {
+fn renew(context: &Context) -> Result<bool> {
     let device = context.device();
     Ok(device.renew_lease()? && device.write(OWNER, &lease::new_claim(context)?).map(|()| true)?)
 }

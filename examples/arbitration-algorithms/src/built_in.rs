@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cluster_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
 use resapi::codes::win32::{ERROR_INVALID_DATA, ERROR_RETRY};
-use resapi::{Context, Failure, Property, ResourceClass};
+use resapi::{Context, Error, Properties, ResourceClass, Result};
 
 use crate::{Algorithm, owned_by_another};
 
@@ -17,37 +17,49 @@ const RECORD: &str = "reservation";
 pub(crate) struct BuiltInDisk<const IS_FLAWED: bool>;
 pub(crate) struct BuiltInShare;
 
-impl<const IS_FLAWED: bool> Algorithm for BuiltInDisk<IS_FLAWED> {
-    const NAME: &'static str = if IS_FLAWED { "Built-in Disk Without Counter" } else { "Built-in Disk" };
-    const PROPERTIES: &'static [Property] =
-        &[Property::number("ArbitrationIntervalMs", 3_000).range(10, 60_000).help("How often the owner defends")];
+#[derive(Properties)]
+pub(crate) struct DiskSettings {
+    /// How often the owner defends
+    #[property(default = 3_000, range = 10..=60_000)]
+    arbitration_interval_ms: u32,
+}
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
-        let interval_ms = context.properties().number("ArbitrationIntervalMs");
+impl<const IS_FLAWED: bool> Algorithm for BuiltInDisk<IS_FLAWED> {
+    const NAME: &str = if IS_FLAWED { "Built-in Disk Without Counter" } else { "Built-in Disk" };
+    type Properties = DiskSettings;
+
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
+        let interval_ms = settings.arbitration_interval_ms;
         challenge(context, ArbitrationTiming::disk(interval_ms.into()), IS_FLAWED)
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         release(context)
     }
+}
+
+#[derive(Properties)]
+pub(crate) struct ShareSettings {
+    /// How long a challenger waits
+    #[property(default = 6_000, range = 0..=60_000)]
+    arbitration_delay_ms: u32,
 }
 
 impl Algorithm for BuiltInShare {
-    const NAME: &'static str = "Built-in Share";
-    const PROPERTIES: &'static [Property] =
-        &[Property::number("ArbitrationDelayMs", 6_000).range(0, 60_000).help("How long a challenger waits")];
+    const NAME: &str = "Built-in Share";
     const CLASS: ResourceClass = ResourceClass::Unknown;
+    type Properties = ShareSettings;
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
-        challenge(context, ArbitrationTiming::share(context.properties().number("ArbitrationDelayMs").into()), false)
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
+        challenge(context, ArbitrationTiming::share(settings.arbitration_delay_ms.into()), false)
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         release(context)
     }
 }
 
-fn challenge(context: &Context, timing: ArbitrationTiming, ignores_defences: bool) -> Result<(), Failure> {
+fn challenge(context: &Context, timing: ArbitrationTiming, ignores_defences: bool) -> Result {
     let mut challenge = Challenge::new(contender(context)?, timing);
     loop {
         let (text, mut record) = read(context)?;
@@ -68,7 +80,7 @@ fn challenge(context: &Context, timing: ArbitrationTiming, ignores_defences: boo
     }
 }
 
-fn defend(context: &Context, mut timer: DefenceTimer) -> Result<(), Failure> {
+fn defend(context: &Context, mut timer: DefenceTimer) -> Result {
     let mut due_ms = timer.due_ms();
     loop {
         if let Some(wait_ms) = due_ms.checked_sub(now_ms(context)) {
@@ -88,15 +100,15 @@ fn defend(context: &Context, mut timer: DefenceTimer) -> Result<(), Failure> {
 }
 
 /// False if this instance is no longer the holder.
-fn defend_once(context: &Context) -> Result<bool, Failure> {
+fn defend_once(context: &Context) -> Result<bool> {
     let (text, mut record) = read(context)?;
     if record.defend(&contender(context)?).is_err() {
         return Ok(false);
     }
-    if swap(context, &text, &record)? { Ok(true) } else { Err(Failure::new(ERROR_RETRY, "the record has changed")) }
+    if swap(context, &text, &record)? { Ok(true) } else { Err(Error::new(ERROR_RETRY, "the record has changed")) }
 }
 
-fn release(context: &Context) -> Result<(), Failure> {
+fn release(context: &Context) -> Result {
     let ((text, mut record), contender) = (read(context)?, contender(context)?);
     if record.is_held_by(&contender) {
         record.release(&contender);
@@ -106,21 +118,21 @@ fn release(context: &Context) -> Result<(), Failure> {
 }
 
 /// The record, as it is stored and decoded.
-fn read(context: &Context) -> Result<(String, Reservation), Failure> {
+fn read(context: &Context) -> Result<(String, Reservation)> {
     let text = context.device().read(RECORD)?;
     let record = if text.is_empty() { Reservation::default() } else { serde_json::from_str(&text).map_err(invalid)? };
     Ok((text, record))
 }
 
-fn swap(context: &Context, expected: &str, record: &Reservation) -> Result<bool, Failure> {
+fn swap(context: &Context, expected: &str, record: &Reservation) -> Result<bool> {
     context.device().compare_and_swap(RECORD, expected, &serde_json::to_string(record).map_err(invalid)?)
 }
 
-fn invalid(error: serde_json::Error) -> Failure {
-    Failure::new(ERROR_INVALID_DATA, format!("the reservation is damaged: {error}"))
+fn invalid(error: serde_json::Error) -> Error {
+    Error::new(ERROR_INVALID_DATA, format!("the reservation is damaged: {error}"))
 }
 
-fn contender(context: &Context) -> Result<Contender, Failure> {
+fn contender(context: &Context) -> Result<Contender> {
     let initiator = context.device().initiator()?;
     Ok(Contender { node: initiator.node, key: initiator.connection })
 }

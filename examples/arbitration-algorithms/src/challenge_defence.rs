@@ -7,31 +7,38 @@
 //!
 //! The twin waits 2 s, so a third of its challenges fall between two renewals.
 
-use resapi::{Context, Failure, Property};
+use std::time::Duration;
+
+use resapi::{Context, Properties, Result};
 
 use crate::lease::{self, Lease, OWNER};
-use crate::{Algorithm, duration, owned_by_another};
+use crate::{Algorithm, owned_by_another};
 
 /// An owner whose requests fail gives up after so many intervals.
 const INTERVALS_PER_LEASE: u32 = 2;
 
 pub(crate) struct ChallengeDefence<const IS_FLAWED: bool>;
 
-impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
-    const NAME: &'static str = if IS_FLAWED { "Challenge Defence With Short Wait" } else { "Challenge Defence" };
-    const PROPERTIES: &'static [Property] = &[
-        Property::number("RenewMs", 3_000).range(10, 600_000).help("How often the owner reserves"),
-        Property::number("WaitMs", if IS_FLAWED { 2_000 } else { 10_000 })
-            .range(0, 600_000)
-            .help("How long a challenger waits after its reset"),
-    ];
+#[derive(Properties)]
+pub(crate) struct Settings<const IS_FLAWED: bool> {
+    /// How often the owner reserves
+    #[property(name = "RenewMs", default = 3_000, range = 10..=600_000, unit = "ms")]
+    renew: Duration,
+    /// How long a challenger waits after its reset
+    #[property(name = "WaitMs", default = if IS_FLAWED { 2_000 } else { 10_000 }, range = 0..=600_000, unit = "ms")]
+    wait: Duration,
+}
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
+impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
+    const NAME: &str = if IS_FLAWED { "Challenge Defence With Short Wait" } else { "Challenge Defence" };
+    type Properties = Settings<IS_FLAWED>;
+
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
         let (clock, device) = (context.clock(), context.device());
         let before = device.read(OWNER)?;
         device.reset()?;
         if !before.is_empty() {
-            clock.sleep(duration(context, "WaitMs"))?;
+            clock.sleep(settings.wait)?;
         }
         let since = clock.now();
         if !device.reserve()? {
@@ -41,17 +48,17 @@ impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
             device.release()?;
             return Err(owned_by_another());
         }
-        let interval = duration(context, "RenewMs");
+        let interval = settings.renew;
         Lease { since, interval, duration: interval * INTERVALS_PER_LEASE }.defend(context, renew)
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         lease::withdraw_claim(context)?;
         context.device().release().map(drop)
     }
 }
 
-fn renew(context: &Context) -> Result<bool, Failure> {
+fn renew(context: &Context) -> Result<bool> {
     let device = context.device();
     if !device.reserve()? {
         if lease::own_claim(context)?.is_none() {

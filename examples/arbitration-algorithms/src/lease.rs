@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use resapi::codes::win32::ERROR_RETRY;
-use resapi::{Context, Failure};
+use resapi::{Context, Error, Result};
 
 use crate::owned_by_another;
 
@@ -25,7 +25,7 @@ pub(crate) struct Lease {
 
 impl Lease {
     /// Starts the defender. `renew` returns false if the device is another's, and an error if it cannot tell.
-    pub(crate) fn defend(self, context: &Context, renew: fn(&Context) -> Result<bool, Failure>) -> Result<(), Failure> {
+    pub(crate) fn defend(self, context: &Context, renew: fn(&Context) -> Result<bool>) -> Result {
         let (own_context, clock) = (context.clone(), context.clock());
         context.start_defender(move || {
             let (mut renewed_at, mut due) = (self.since, self.since + self.interval);
@@ -51,31 +51,31 @@ impl Lease {
 }
 
 /// A text for [`OWNER`] that names this instance and was never written before, so that a challenger sees every renewal.
-pub(crate) fn new_claim(context: &Context) -> Result<String, Failure> {
+pub(crate) fn new_claim(context: &Context) -> Result<String> {
     Ok(format!("{}{}", claim_prefix(context)?, context.clock().now().as_micros()))
 }
 
 /// The text of [`OWNER`], if it names this instance.
-pub(crate) fn own_claim(context: &Context) -> Result<Option<String>, Failure> {
+pub(crate) fn own_claim(context: &Context) -> Result<Option<String>> {
     let prefix = claim_prefix(context)?;
     Ok(Some(context.device().read(OWNER)?).filter(|claim| claim.starts_with(&prefix)))
 }
 
 /// Changes [`OWNER`] if it names this instance. It is read first, because a renewal whose answer was lost may have
 /// been carried out.
-pub(crate) fn renew_claim(context: &Context) -> Result<bool, Failure> {
+pub(crate) fn renew_claim(context: &Context) -> Result<bool> {
     let Some(claim) = own_claim(context)? else { return Ok(false) };
     let is_renewed = context.device().compare_and_swap(OWNER, &claim, &new_claim(context)?)?;
-    if is_renewed { Ok(true) } else { Err(Failure::new(ERROR_RETRY, "the record has changed during a renewal")) }
+    if is_renewed { Ok(true) } else { Err(Error::new(ERROR_RETRY, "the record has changed during a renewal")) }
 }
 
 /// Empties [`OWNER`] if it names this instance.
-pub(crate) fn withdraw_claim(context: &Context) -> Result<(), Failure> {
+pub(crate) fn withdraw_claim(context: &Context) -> Result {
     let Some(claim) = own_claim(context)? else { return Ok(()) };
     context.device().compare_and_swap(OWNER, &claim, "").map(drop)
 }
 
-fn claim_prefix(context: &Context) -> Result<String, Failure> {
+fn claim_prefix(context: &Context) -> Result<String> {
     let initiator = context.device().initiator()?;
     Ok(format!("{}/{};", initiator.node, initiator.connection))
 }

@@ -12,10 +12,9 @@ mod tag_share;
 mod timed_lease;
 
 use std::marker::PhantomData;
-use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_INVALID_STATE, ERROR_QUORUM_OWNER_ALIVE};
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceClass, ResourceType};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Worker};
 
 use crate::blob_lease::BlobLease;
 use crate::built_in::{BuiltInDisk, BuiltInShare};
@@ -44,73 +43,66 @@ resapi::export!(
 trait Algorithm: Send + Sync + 'static {
     /// The name of its resource type.
     const NAME: &'static str;
-    const PROPERTIES: &'static [Property];
     const CLASS: ResourceClass = ResourceClass::Storage;
+    type Properties: Properties;
 
     /// Wins the device and starts the defender, or fails.
-    fn acquire(context: &Context) -> Result<(), Failure>;
+    fn acquire(settings: Self::Properties, context: &Context) -> Result;
 
     /// Arbitrate was called on the owner.
-    fn confirm(_context: &Context) -> Result<(), Failure> {
+    fn confirm(_context: &Context) -> Result {
         Ok(())
     }
 
     /// Leaves the device free if this node has it. No defender runs.
-    fn give_up(context: &Context) -> Result<(), Failure>;
+    fn give_up(context: &Context) -> Result;
 }
 
 /// The resource type of an algorithm.
-struct Witness<A> {
-    context: Context,
-    algorithm: PhantomData<A>,
-}
+struct Witness<A>(PhantomData<A>);
 
 impl<A: Algorithm> ResourceType for Witness<A> {
-    const NAME: &'static str = A::NAME;
-    const PROPERTIES: &'static [Property] = A::PROPERTIES;
+    const NAME: &str = A::NAME;
     const QUORUM_CAPABLE: bool = true;
     const CLASS: ResourceClass = A::CLASS;
+    type Properties = A::Properties;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Witness { context, algorithm: PhantomData })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Witness(PhantomData))
     }
 
-    fn arbitrate(&self, _: QuorumLost) -> Result<(), Failure> {
-        if self.context.is_defending() { A::confirm(&self.context) } else { A::acquire(&self.context) }
+    fn online(&self, settings: A::Properties, cx: &Worker) -> Result {
+        if cx.is_defending() { Ok(()) } else { A::acquire(settings, cx) }
     }
 
-    fn release(&self) -> Result<(), Failure> {
-        self.context.stop_defender();
-        A::give_up(&self.context)
+    fn is_alive(&self, _: &mut (), cx: &Context) -> Result {
+        let is_defending = cx.is_defending();
+        if is_defending { Ok(()) } else { Err(Error::new(ERROR_INVALID_STATE, "the device is not defended")) }
     }
 
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        if self.context.is_defending() { Ok(()) } else { A::acquire(&self.context) }
+    fn offline(&self, _: (), cx: &Worker) -> Result {
+        self.release(cx)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        let is_defending = self.context.is_defending();
-        if is_defending { Ok(()) } else { Err(Failure::new(ERROR_INVALID_STATE, "the device is not defended")) }
-    }
-
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        self.release()
-    }
-
-    fn terminate(&self) {
-        if let Err(failure) = self.release() {
-            self.context.log().warning(format_args!("the device is left undefended: {failure}"));
+    fn terminate(&self, cx: &Context) {
+        if let Err(failure) = self.release(cx) {
+            cx.log().warning(format_args!("the device is left undefended: {failure}"));
         }
     }
+
+    fn arbitrate(&self, settings: A::Properties, _: QuorumLost, cx: &Context) -> Result {
+        if cx.is_defending() { A::confirm(cx) } else { A::acquire(settings, cx) }
+    }
+
+    fn release(&self, cx: &Context) -> Result {
+        cx.stop_defender();
+        A::give_up(cx)
+    }
 }
 
-/// A private property in milliseconds.
-fn duration(context: &Context, property: &str) -> Duration {
-    Duration::from_millis(context.properties().number(property).into())
-}
-
-fn owned_by_another() -> Failure {
-    Failure::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")
+fn owned_by_another() -> Error {
+    Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the device")
 }
 
 #[cfg(test)]

@@ -7,27 +7,32 @@
 
 use std::time::Duration;
 
-use resapi::{Context, Failure, Property, ResourceClass};
+use resapi::{Context, Properties, ResourceClass, Result};
 
 use crate::lease::{self, Lease, OWNER};
-use crate::{Algorithm, duration, owned_by_another};
+use crate::{Algorithm, owned_by_another};
 
 /// How often the owner looks whether the tag is still its own.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct TagShare;
 
-impl Algorithm for TagShare {
-    const NAME: &'static str = "Tag Share";
-    const PROPERTIES: &'static [Property] = &[Property::number("ArbitrationDelayMs", 6_000)
-        .range(0, 60_000)
-        .help("How long a node that is not the owner waits")];
-    const CLASS: ResourceClass = ResourceClass::Unknown;
+#[derive(Properties)]
+pub(crate) struct Settings {
+    /// How long a node that is not the owner waits
+    #[property(name = "ArbitrationDelayMs", default = 6_000, range = 0..=60_000, unit = "ms")]
+    arbitration_delay: Duration,
+}
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
+impl Algorithm for TagShare {
+    const NAME: &str = "Tag Share";
+    const CLASS: ResourceClass = ResourceClass::Unknown;
+    type Properties = Settings;
+
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
         let tag = context.device().read(OWNER)?;
         if !tag.is_empty() {
-            context.clock().sleep(duration(context, "ArbitrationDelayMs"))?;
+            context.clock().sleep(settings.arbitration_delay)?;
         }
         let since = context.clock().now();
         raise_tag(context, &tag)?;
@@ -35,21 +40,20 @@ impl Algorithm for TagShare {
         lease.defend(context, |context| Ok(lease::own_claim(context)?.is_some()))
     }
 
-    fn confirm(context: &Context) -> Result<(), Failure> {
+    fn confirm(context: &Context) -> Result {
         raise_tag(context, &lease::own_claim(context)?.ok_or_else(owned_by_another)?)
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         lease::withdraw_claim(context)
     }
 }
 
 /// Replaces the tag, unless another node has done so since it was read.
-fn raise_tag(context: &Context, tag: &str) -> Result<(), Failure> {
+fn raise_tag(context: &Context, tag: &str) -> Result {
     let device = context.device();
-    let raise = || -> Result<bool, Failure> {
-        Ok(device.lock()? && device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)?)
-    };
+    let raise =
+        || -> Result<bool> { Ok(device.lock()? && device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)?) };
     let is_raised = raise();
     device.unlock()?;
     if is_raised? { Ok(()) } else { Err(owned_by_another()) }

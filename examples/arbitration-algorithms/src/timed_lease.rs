@@ -6,27 +6,36 @@
 //!
 //! The twin looks and then writes, without compare-and-swap: whoever is paused between the two overwrites a winner.
 
-use resapi::{Context, Failure, Property};
+use std::time::Duration;
+
+use resapi::{Context, Properties, Result};
 
 use crate::lease::{self, Lease, OWNER};
-use crate::{Algorithm, duration, owned_by_another};
+use crate::{Algorithm, owned_by_another};
 
 const RENEWALS_PER_LEASE: u32 = 3;
 
 pub(crate) struct TimedLease<const IS_FLAWED: bool>;
 
-impl<const IS_FLAWED: bool> Algorithm for TimedLease<IS_FLAWED> {
-    const NAME: &'static str = if IS_FLAWED { "Timed Lease Without Swap" } else { "Timed Lease" };
-    const PROPERTIES: &'static [Property] = &[
-        Property::number("LeaseMs", 6_000).range(30, 600_000).help("How long a holder goes on without a renewal"),
-        Property::number("WaitMs", 7_000).range(0, 600_000).help("How long a challenger watches the record"),
-    ];
+#[derive(Properties)]
+pub(crate) struct Settings {
+    /// How long a holder goes on without a renewal
+    #[property(name = "LeaseMs", default = 6_000, range = 30..=600_000, unit = "ms")]
+    lease: Duration,
+    /// How long a challenger watches the record
+    #[property(name = "WaitMs", default = 7_000, range = 0..=600_000, unit = "ms")]
+    wait: Duration,
+}
 
-    fn acquire(context: &Context) -> Result<(), Failure> {
+impl<const IS_FLAWED: bool> Algorithm for TimedLease<IS_FLAWED> {
+    const NAME: &str = if IS_FLAWED { "Timed Lease Without Swap" } else { "Timed Lease" };
+    type Properties = Settings;
+
+    fn acquire(settings: Self::Properties, context: &Context) -> Result {
         let (clock, device) = (context.clock(), context.device());
         let before = device.read(OWNER)?;
         if !before.is_empty() {
-            clock.sleep(duration(context, "WaitMs"))?;
+            clock.sleep(settings.wait)?;
         }
         let (since, claim) = (clock.now(), lease::new_claim(context)?);
         let is_won = if IS_FLAWED {
@@ -37,11 +46,11 @@ impl<const IS_FLAWED: bool> Algorithm for TimedLease<IS_FLAWED> {
         if !is_won {
             return Err(owned_by_another());
         }
-        let duration = duration(context, "LeaseMs");
+        let duration = settings.lease;
         Lease { since, interval: duration / RENEWALS_PER_LEASE, duration }.defend(context, lease::renew_claim)
     }
 
-    fn give_up(context: &Context) -> Result<(), Failure> {
+    fn give_up(context: &Context) -> Result {
         lease::withdraw_claim(context)
     }
 }

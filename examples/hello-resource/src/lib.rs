@@ -1,41 +1,40 @@
 //! A resource type: while it is online, a file holds a greeting.
 #![forbid(unsafe_code)]
-use std::fs;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::{fs, io::Write, path::PathBuf};
 
-use resapi::{Context, Failure, Progress, Property, ResourceType};
+use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 
-/// The flag says that it runs here: Terminate also comes on nodes where it does not.
-struct Hello(Context, AtomicBool);
-
-impl ResourceType for Hello {
-    const NAME: &'static str = "Hello";
-    const PROPERTIES: &'static [Property] =
-        &[Property::text("Path").required(), Property::text("Greeting").or("Hello, cluster!")];
-
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Hello(context, false.into()))
-    }
-    fn online(&self, _: &Progress) -> Result<(), Failure> {
-        self.0.log().info("saying hello");
-        self.1.store(true, Relaxed);
-        Ok(fs::write(self.path(), self.0.properties().text("Greeting"))?)
-    }
-    fn is_alive(&self) -> Result<(), Failure> {
-        Ok(fs::metadata(self.path()).map(drop)?)
-    }
-    fn offline(&self, _: &Progress) -> Result<(), Failure> {
-        self.terminate();
-        Ok(())
-    }
-    fn terminate(&self) {
-        let _ = self.1.swap(false, Relaxed).then(|| fs::remove_file(self.path()));
-    }
+#[derive(Properties)]
+struct Settings {
+    path: PathBuf,
+    #[property(default = "Hello, cluster!")]
+    greeting: String,
 }
 
-impl Hello {
-    fn path(&self) -> String {
-        self.0.properties().text("Path")
+struct Hello;
+
+impl ResourceType for Hello {
+    const NAME: &str = "Hello";
+    type Properties = Settings;
+    type Running = Guard<PathBuf>;
+
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Hello)
+    }
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Self::Running> {
+        cx.log().info("saying hello");
+        let mut file = fs::File::create(&settings.path)?;
+        let path = cx.guard(settings.path, |path| Ok(fs::remove_file(path)?))?;
+        file.write_all(settings.greeting.as_bytes())?;
+        Ok(path)
+    }
+    fn is_alive(&self, path: &mut Self::Running, _: &Context) -> Result {
+        path.metadata()?;
+        Ok(())
+    }
+    fn offline(&self, path: Self::Running, _: &Worker) -> Result {
+        drop(path);
+        Ok(())
     }
 }
 

@@ -6,8 +6,9 @@ use std::path::PathBuf;
 
 use resapi::codes::win32;
 use resapi::process::change_owner;
-use resapi::{Context, Failure, Progress};
+use resapi::{Error, Result, Worker};
 
+use crate::Settings;
 use crate::installation::Installation;
 
 /// Its first line is the server's process id, its eighth the server's status (PostgreSQL's `pidfile.h`).
@@ -26,22 +27,16 @@ impl DataDirectory {
     }
 
     /// Runs `initdb` in another folder and renames the result, so that a node that dies meanwhile leaves no half of it.
-    pub(crate) fn initialize(
-        &self,
-        installation: &Installation,
-        context: &Context,
-        progress: &Progress,
-    ) -> Result<(), Failure> {
-        let password = context.properties().text("InitialPassword");
-        if password.is_empty() {
+    pub(crate) fn initialize(&self, installation: &Installation, settings: &Settings, cx: &Worker) -> Result {
+        let Some(password) = &settings.initial_password else {
             let text = format!("{} does not exist; set InitialPassword to have it created", self.path.display());
-            return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
-        }
-        let staging = self.path.with_file_name(format!(".{}.initdb", context.properties().text("DataDirectory")));
+            return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
+        };
+        let staging = self.path.with_file_name(format!(".{}.initdb", settings.data_directory));
         ignore_missing(fs::remove_dir_all(&staging))?;
         fs::create_dir(&staging)?;
         let mut password_file = tempfile::NamedTempFile::new_in(&staging)?;
-        writeln!(password_file, "{password}")?;
+        writeln!(password_file, "{}", password.expose())?;
         change_owner(password_file.path(), &installation.account)?;
         change_owner(&staging, &installation.account)?;
 
@@ -49,7 +44,7 @@ impl DataDirectory {
         let options =
             ["--username=postgres", "--auth=scram-sha-256", "--encoding=UTF8", "--no-locale", "--data-checksums"];
         let initdb = installation.program("initdb").args(options).arg("--pwfile").arg(password_file.path()).arg(&new);
-        initdb.run(context, progress)?;
+        initdb.run(settings.start_timeout, cx)?;
         let mut rules = File::options().append(true).open(new.join("pg_hba.conf"))?;
         writeln!(rules, "{CLIENT_RULE}")?;
         rules.sync_all()?;
@@ -68,12 +63,17 @@ impl DataDirectory {
         ignore_missing(fs::remove_file(self.path.join(LOCK_FILE)))
     }
 
-    /// Whether this very process accepts connections. An answer at the port could come from another server.
-    pub(crate) fn is_served_by(&self, process_id: Option<u32>) -> bool {
+    /// Checks that this very process accepts connections. An answer at the port could come from another server.
+    pub(crate) fn check_served_by(&self, process_id: u32) -> Result {
         let text = fs::read_to_string(self.path.join(LOCK_FILE)).unwrap_or_default();
         let line = |index| text.lines().nth(index).map(str::trim);
-        let is_ready = matches!(line(STATUS_LINE), Some("ready" | "standby"));
-        is_ready && line(0).and_then(|line| line.parse::<u32>().ok()) == process_id
+        if line(0) != Some(&process_id.to_string()) {
+            return Err(Error::new(win32::ERROR_NOT_READY, format!("it has not written {LOCK_FILE}")));
+        }
+        match line(STATUS_LINE).unwrap_or("starting") {
+            "ready" | "standby" => Ok(()),
+            status => Err(Error::new(win32::ERROR_NOT_READY, format!("it is {status}"))),
+        }
     }
 }
 

@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use resapi::{Context, Program};
+use resapi::Program;
+
+use crate::Settings;
 
 /// Debian and Ubuntu keep each major version in a folder of this one.
 const VERSIONS_DIR: &str = "/usr/lib/postgresql";
@@ -17,11 +19,9 @@ pub(crate) struct Installation {
 }
 
 impl Installation {
-    pub(crate) fn find(context: &Context, disk: &Path) -> Installation {
-        let properties = context.properties();
-        let configured = Some(properties.text("BinDirectory")).filter(|path| !path.is_empty());
-        let bin = configured.map(PathBuf::from).or_else(newest_version).unwrap_or_default();
-        Installation { bin, account: properties.text("Account"), directory: disk.to_owned() }
+    pub(crate) fn find(settings: &Settings, disk: &Path) -> Installation {
+        let bin = settings.bin_directory.clone().or_else(newest_version).unwrap_or_default();
+        Installation { bin, account: settings.account.clone(), directory: disk.to_owned() }
     }
 
     pub(crate) fn program(&self, name: &str) -> Program {

@@ -16,11 +16,11 @@ pub mod behaviour;
 use std::fs::{self, File};
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use std::time::Duration;
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceType};
+use resapi::{Context, Error, Guard, Properties, ResourceType, Result, Worker};
 
 use behaviour::{Behaviour, CRASH_FILE, FAIL_FILE};
 
@@ -32,42 +32,46 @@ const FOREVER: Duration = Duration::from_secs(48 * 3_600);
 /// A resource that behaves as its control files prescribe.
 pub struct StandIn {
     context: Context,
-    /// The locked file, while the resource runs.
-    running_lock: Mutex<Option<File>>,
+}
+
+/// The private properties.
+#[derive(Properties)]
+pub struct Settings {
+    folder: PathBuf,
+    // The cluster reads these two to find the network that an address needs.
+    _network: Option<String>,
+    _address: Option<String>,
 }
 
 impl ResourceType for StandIn {
-    const NAME: &'static str = "Stand-in";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Folder").required(),
-        // The cluster reads these two to find the network that an address needs.
-        Property::text("Network"),
-        Property::text("Address"),
-    ];
+    const NAME: &str = "Stand-in";
+    type Properties = Settings;
+    type Running = Guard<File>;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let stand_in = StandIn { context, running_lock: Mutex::default() };
+    fn open(cx: &Context) -> Result<Self> {
+        let stand_in = StandIn { context: cx.clone() };
         // Open succeeds without a folder: the properties may be set later, and Online checks them.
         if stand_in.folder().is_dir() && stand_in.behaviour()?.cannot_open {
             let text = "Open was told to fail, as if its library could not be loaded";
-            return Err(Failure::new(win32::ERROR_MOD_NOT_FOUND, text));
+            return Err(Error::new(win32::ERROR_MOD_NOT_FOUND, text));
         }
         Ok(stand_in)
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Guard<File>> {
         // From here on the resource counts as running, as in the simulator.
-        self.lock_file()?;
+        let path = behaviour::running_lock_path(&settings.folder, &node_name());
+        let file = File::options().create(true).truncate(false).write(true).open(path)?;
+        file.lock_shared()?;
+        let lock = cx.guard(file, |file| Ok(file.unlock()?))?;
         let behaviour = self.behaviour()?;
-        self.simulate_call("Online", progress, behaviour.hangs_online, behaviour.online_ms, |settings| {
+        self.simulate_call("Online", cx, behaviour.hangs_online, behaviour.online_ms, |settings| {
             &mut settings.fail_online
-        })
-        .inspect_err(|_| {
-            self.running_lock().take();
-        })
+        })?;
+        Ok(lock)
     }
 
-    fn looks_alive(&self) -> bool {
+    fn looks_alive(&self, _: &mut Guard<File>, _: &Context) -> bool {
         if fs::remove_file(self.folder().join(CRASH_FILE)).is_ok() {
             std::process::abort();
         }
@@ -77,26 +81,21 @@ impl ResourceType for StandIn {
         result.is_ok() && !self.folder().join(FAIL_FILE).exists()
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut Guard<File>, _: &Context) -> Result {
         self.simulate_check("IsAlive", self.behaviour()?.hangs_is_alive, |settings| &mut settings.fail_is_alive)?;
         match fs::remove_file(self.folder().join(FAIL_FILE)) {
-            Ok(()) => Err(Failure::new(win32::ERROR_RESOURCE_FAILED, "it was told to fail")),
+            Ok(()) => Err(Error::new(win32::ERROR_RESOURCE_FAILED, "it was told to fail")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error.into()),
         }
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, lock: Guard<File>, cx: &Worker) -> Result {
         let behaviour = self.behaviour()?;
-        self.simulate_call("Offline", progress, behaviour.hangs_offline, behaviour.offline_ms, |settings| {
+        self.simulate_call("Offline", cx, behaviour.hangs_offline, behaviour.offline_ms, |settings| {
             &mut settings.fail_offline
         })?;
-        self.running_lock().take();
-        Ok(())
-    }
-
-    fn terminate(&self) {
-        self.running_lock().take();
+        lock.close()
     }
 }
 
@@ -104,31 +103,28 @@ impl StandIn {
     fn simulate_call(
         &self,
         call: &str,
-        progress: &Progress,
+        cx: &Worker,
         hangs: bool,
         duration_ms: u64,
         failures: fn(&mut Behaviour) -> &mut u32,
-    ) -> Result<(), Failure> {
+    ) -> Result {
         if hangs {
-            progress.checkpoint();
-            progress.wait(FOREVER);
-            return Err(Failure::stopped());
+            cx.checkpoint()?;
+            cx.sleep(FOREVER)?;
         }
-        if !progress.wait(Duration::from_millis(duration_ms)) {
-            return Err(Failure::stopped());
-        }
+        cx.sleep(Duration::from_millis(duration_ms))?;
         self.count_failure(call, failures)
     }
 
-    fn simulate_check(&self, call: &str, hangs: bool, failures: fn(&mut Behaviour) -> &mut u32) -> Result<(), Failure> {
+    fn simulate_check(&self, call: &str, hangs: bool, failures: fn(&mut Behaviour) -> &mut u32) -> Result {
         if hangs {
-            std::thread::sleep(FOREVER);
+            self.context.clock().sleep(FOREVER)?;
         }
         self.count_failure(call, failures)
     }
 
     /// Fails if the call has failures left, and counts this one.
-    fn count_failure(&self, call: &str, failures: fn(&mut Behaviour) -> &mut u32) -> Result<(), Failure> {
+    fn count_failure(&self, call: &str, failures: fn(&mut Behaviour) -> &mut u32) -> Result {
         let is_failing = behaviour::update(&self.folder(), |behaviours| {
             let remaining = failures(behaviours.on(&node_name()));
             let is_failing = *remaining > 0;
@@ -137,29 +133,17 @@ impl StandIn {
             is_failing
         })?;
         match is_failing {
-            true => Err(Failure::new(win32::ERROR_GEN_FAILURE, format!("{call} was told to fail"))),
+            true => Err(Error::new(win32::ERROR_GEN_FAILURE, format!("{call} was told to fail"))),
             false => Ok(()),
         }
     }
 
-    fn lock_file(&self) -> Result<(), Failure> {
-        let path = behaviour::running_lock_path(&self.folder(), &node_name());
-        let file = File::options().create(true).truncate(false).write(true).open(&path)?;
-        file.lock_shared()?;
-        *self.running_lock() = Some(file);
-        Ok(())
-    }
-
-    fn behaviour(&self) -> Result<Behaviour, Failure> {
+    fn behaviour(&self) -> Result<Behaviour> {
         Ok(*behaviour::read(&self.folder())?.on(&node_name()))
     }
 
     fn folder(&self) -> PathBuf {
-        PathBuf::from(self.context.properties().text("Folder"))
-    }
-
-    fn running_lock(&self) -> MutexGuard<'_, Option<File>> {
-        self.running_lock.lock().unwrap_or_else(PoisonError::into_inner)
+        self.context.property(Settings::FOLDER).unwrap_or_default()
     }
 }
 

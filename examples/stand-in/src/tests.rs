@@ -43,7 +43,11 @@ fn fails_the_configured_number_of_times() {
     assert_eq!(app.online(), Outcome::Failed);
     app.terminate();
     assert_eq!(app.online(), Outcome::Online);
-    assert_eq!((app.offline(), app.offline()), (Outcome::Failed, Outcome::Failed));
+    for _ in 0..2 {
+        assert_eq!(app.offline(), Outcome::Failed);
+        app.terminate();
+        assert_eq!(app.online(), Outcome::Online);
+    }
     assert_eq!(behaviour::read(folder.path()).expect("readable").on(NODE).fail_offline, u32::MAX);
 
     std::fs::write(folder.path().join(behaviour::FAIL_FILE), "").expect("written");

@@ -21,4 +21,19 @@
 #define UNREFERENCED_PARAMETER(parameter) ((void)(parameter))
 #define CopyMemory(destination, source, length) memcpy((destination), (source), (length))
 
+/* The monitor calls DllMain with DLL_PROCESS_ATTACH before Startup. It sends no notifications about threads. */
+typedef HANDLE HINSTANCE, HMODULE;
+#define APIENTRY WINAPI
+#define DLL_PROCESS_DETACH 0
+#define DLL_PROCESS_ATTACH 1
+#define DLL_THREAD_ATTACH 2
+#define DLL_THREAD_DETACH 3
+static inline BOOL DisableThreadLibraryCalls(HMODULE module) { return module != 0; }
+
+/* Windows needs no export for DllMain, so sources do not ask for one. */
+#ifdef __cplusplus
+extern "C"
+#endif
+__attribute__((visibility("default"))) BOOL WINAPI DllMain(HINSTANCE module, DWORD reason, LPVOID reserved);
+
 #endif

@@ -311,9 +311,11 @@ impl LoadedType {
 
     fn control_into(&self, resid: &Resid, code: u32, buffers: &ControlBuffers) -> u32 {
         match self.entry_points.control {
+            // The page on CLRES_V1_FUNCTIONS allows NULL. The monitor's default processing then applies.
+            ControlFn::Direct(None) | ControlFn::Begin(None) => ERROR_INVALID_FUNCTION,
             // SAFETY: an open RESID; each buffer has the stated length; `returned` is ours.
-            ControlFn::Direct(control) => unsafe {
-                control.expect(VALIDATED)(
+            ControlFn::Direct(Some(control)) => unsafe {
+                control(
                     resid.0,
                     code,
                     buffers.input,
@@ -323,10 +325,10 @@ impl LoadedType {
                     buffers.returned,
                 )
             },
-            ControlFn::Begin(control) => async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
+            ControlFn::Begin(Some(control)) => async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
                 // SAFETY: as above; the buffers live until the library has called EndControlCall, for which we wait.
                 unsafe {
-                    control.expect(VALIDATED)(
+                    control(
                         resid.0,
                         code,
                         buffers.input,
@@ -580,10 +582,7 @@ impl EntryPoints {
             OfflineFn::V1(offline) => offline.is_some(),
             OfflineFn::V2(offline) => offline.is_some(),
         };
-        let control = match self.control {
-            ControlFn::Direct(control) => control.is_some(),
-            ControlFn::Begin(control) => control.is_some(),
-        };
+
         let slots = [
             ("Open", open),
             ("Close", self.close.is_some()),
@@ -592,7 +591,6 @@ impl EntryPoints {
             ("Terminate", self.terminate.is_some()),
             ("LooksAlive", self.looks_alive.is_some()),
             ("IsAlive", self.is_alive.is_some()),
-            ("ResourceControl", control),
         ];
         slots.iter().find(|(_, is_present)| !is_present).map(|(name, _)| *name)
     }

@@ -168,6 +168,8 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
     // SAFETY: the user registered this file as a resource library; that running its initialisers is wanted is their promise.
     let library = entry_points::with_current_dll(&dll, || unsafe { open(&path) })
         .map_err(|error| explain(dll_name, &path, LoadError::Loader { path: path.clone(), error }))?;
+    #[cfg(not(windows))]
+    let library = entry_points::with_current_dll(&dll, || call_dll_main(library, &path))?;
     // Never unloaded: see the module documentation.
     let library: &'static libloading::Library = Box::leak(Box::new(library));
     bind_call_guard(&dll, library);
@@ -186,6 +188,32 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
         super::log_diagnostic(level, &text);
     }
     Ok(startup)
+}
+
+/// Calls `DllMain` with DLL_PROCESS_ATTACH, if the library exports it. On Windows the loader does that.
+#[cfg(not(windows))]
+fn call_dll_main(library: libloading::Library, path: &Path) -> Result<libloading::Library, LoadError> {
+    use libloading::os::unix::Library;
+    use resapi_sys_mock::abi::{BOOL, HANDLE};
+
+    type DllMain = unsafe extern "system" fn(HANDLE, u32, HANDLE) -> BOOL;
+    const DLL_PROCESS_DETACH: u32 = 0;
+    const DLL_PROCESS_ATTACH: u32 = 1;
+
+    // SAFETY: an export of this name has this signature, which the library promises by exporting it.
+    let Ok(dll_main) = (unsafe { library.get::<DllMain>(b"DllMain\0") }).map(|symbol| *symbol) else {
+        return Ok(library);
+    };
+    let module = Library::from(library).into_raw();
+    // SAFETY: as above. The last argument is NULL for a library that is loaded at run time.
+    let notify = |reason| unsafe { dll_main(module, reason, std::ptr::null_mut()) };
+    if notify(DLL_PROCESS_ATTACH) == 0 {
+        // LoadLibrary does the same ("DllMain entry point", Return value).
+        notify(DLL_PROCESS_DETACH);
+        return Err(LoadError::DllMainFailed { path: path.to_owned() });
+    }
+    // SAFETY: the handle came from `into_raw` above.
+    Ok(unsafe { Library::from_raw(module) }.into())
 }
 
 /// Loads a library of which no Startup will be called, and so without the cluster API.

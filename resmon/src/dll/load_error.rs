@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 use cluster_api::call::TypeSpec;
 use cluster_api::codes::win32::{
-    ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND,
-    ERROR_REVISION_MISMATCH,
+    ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_DLL_INIT_FAILED, ERROR_MOD_NOT_FOUND,
+    ERROR_PROC_NOT_FOUND, ERROR_REVISION_MISMATCH,
 };
 
 use crate::instance::state_machine::format_win32_code;
@@ -40,6 +40,8 @@ pub enum LoadError {
         .path.display()
     )]
     NoStartup { path: PathBuf },
+    #[error("{} cannot be loaded: its DllMain returned FALSE", .path.display())]
+    DllMainFailed { path: PathBuf },
     #[error("the built-in resource types refuse this monitor ({code})")]
     HostTableRefusedByBuiltIn { code: u32 },
     /// Startup, offered the interface versions from `min` to `max`, returned this Win32 code.
@@ -67,6 +69,7 @@ impl LoadError {
             Self::NotFound { .. } | Self::Unreadable { .. } | Self::Loader { .. } => ERROR_MOD_NOT_FOUND,
             Self::WrongFormat { .. } | Self::InvalidTable { .. } => ERROR_BAD_EXE_FORMAT,
             Self::NoStartup { .. } => ERROR_PROC_NOT_FOUND,
+            Self::DllMainFailed { .. } => ERROR_DLL_INIT_FAILED,
             Self::HostTableRefusedByBuiltIn { code } | Self::Explained { code, .. } | Self::Startup { code, .. } => {
                 *code
             }

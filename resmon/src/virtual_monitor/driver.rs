@@ -63,7 +63,7 @@ struct State {
     faults: BTreeMap<&'static str, (Fault, bool)>,
     unstarted: Vec<(&'static str, Task)>,
     threads: Vec<DriverThread>,
-    /// The clocks of `Progress::wait`, by resource handle. There are two while the library is reloaded.
+    /// The clocks of `Worker::sleep`, by resource handle. There are two while the library is reloaded.
     clocks: BTreeMap<isize, Arc<Clock>>,
     last_request: u64,
     /// The threads that wait for the registry.
@@ -292,7 +292,7 @@ impl VirtualDriver {
         }
     }
 
-    /// When the first thread that sleeps in `Progress::wait` wakes.
+    /// When the first thread that sleeps in `Worker::sleep` wakes.
     fn next_sleep_end(&self) -> Option<u64> {
         self.clocks().iter().filter_map(|clock| clock.wakes_at()).min()
     }

@@ -46,7 +46,7 @@ pub struct VirtualMonitor {
 pub struct Options {
     /// How much real time the type's code may take before virtual time advances anyway.
     pub real_time_limit: Duration,
-    /// `Progress::wait` takes no real time.
+    /// `Worker::sleep` takes no real time.
     pub uses_virtual_clock: bool,
     /// The registry of the node, for checkpoints.
     pub local_registry: Option<LocalRegistry>,

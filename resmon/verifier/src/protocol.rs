@@ -15,6 +15,9 @@ pub const CONNECTION_VARIABLE: &str = "WOLFDEN_VERIFIER";
 /// monitor has been given the runtime of a sanitizer.
 pub const OUTER_PRELOAD_VARIABLE: &str = "WOLFDEN_VERIFIER_OUTER_PRELOAD";
 
+/// The environment variable with the folder of the case. The processes that have it belong to that case.
+pub const TEST_DIR_VARIABLE: &str = "WOLFDEN_TEST_DIR";
+
 pub const FRAMES: FrameCodec = FrameCodec::with_limit(64 << 20);
 
 /// Where in a library something happened.
@@ -119,6 +122,14 @@ pub struct Running {
     pub is_broken: bool,
 }
 
+/// A process that the library has started, directly or not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Process {
+    pub id: u32,
+    /// The file name of its program, which Linux cuts to 15 bytes.
+    pub name: String,
+}
+
 /// An entry point in progress, or a thread of the library.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadState {
@@ -217,9 +228,12 @@ pub enum Command {
     Progress,
     /// Applies to all processes of the library but Wolfden's guards. On Linux it has taken effect when the reply comes.
     Signal(Signal),
+    /// Like [`Command::Signal`], for one process. Does nothing unless that process belongs to the library.
+    SignalProcess(u32, Signal),
+    /// Answered by [`Reply::Processes`].
+    Processes,
     /// Makes the library's listening sockets fail.
     BreakListeners,
-    RemoveFiles(Vec<String>),
 }
 
 /// The state of the armed fault.
@@ -239,6 +253,8 @@ pub enum Reply {
     Activity(Activity),
     Recording(Recording),
     Progress(Progress),
+    /// Parents come before their children. Wolfden's guards are left out.
+    Processes(Vec<Process>),
 }
 
 /// From the instrumentation to the test.

@@ -106,6 +106,11 @@ rules! {
         "A dead resource stays Online and is never failed over, or a sound one is restarted.";
     ErrorPath "error-path": "A call that fails leads to a true final state, and leaves nothing behind.",
         "\"Implementing Online\"; reference 01.3, 01.4", "A passing shortage becomes an outage, or is hidden behind Online.";
+    TimeLimit "time-limit": "Online and Offline wait for a slow application, and give up on one that hangs.",
+        "\"Implementing Pending Operations\"; reference 01.4",
+        "A slow start fails on every node, or checkpoints keep a hung role pending and it never fails over.";
+    Bystander "bystander": "A resource stops only its own processes.", "\"Implementing Terminate\"; reference 01.3",
+        "An unrelated program is killed, typically one that has the process id from an old pid file.";
     PassiveNode "passive-node": "Open, Terminate and Close on one node do not touch the resource on another.",
         "reference 01.3", "Starting or stopping any node takes the role down on its owner.";
     Control "control": "A control code is answered within its buffers, with 234 if they are short, or left alone with 1.",

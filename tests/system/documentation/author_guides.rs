@@ -13,7 +13,7 @@ use wolfden_tests::{artifacts, windows};
 use super::readme::{code_blocks, read_repo_file};
 
 /// The packages that the library of a resource type is built from.
-const PACKAGES: [&str; 3] = ["wolfden-api", "resapi-sys-mock", "resapi"];
+const PACKAGES: [&str; 4] = ["wolfden-api", "resapi-derive", "resapi-sys-mock", "resapi"];
 
 /// Prefixes of the environment variables that cargo sets for this workspace.
 const CARGO_ENV_PREFIXES: [&str; 5] =
@@ -67,15 +67,17 @@ check Native "$PWD/target/debug/libportable.so" 127.78.9.41
 check Windows "$dll" 127.78.9.42"#;
 
 /// The three templates pass the verifier. With a leak and a panic put in, the Rust and C++ ones get their lines named.
-const TEMPLATES_UNDER_THE_VERIFIER: &str = r#"verify() { cluster dll test "$1" --type Verified --property 'Path={dir}/file-{}' "${@:2}"; }
+const TEMPLATES_UNDER_THE_VERIFIER: &str = r#"verify() { cluster dll test "$1" --type Verified "${properties[@]}" "${@:2}"; }
+use_file() { properties=(--property 'Path={dir}/file-{}'); }
+use_server() { properties=(--property "Program=$PWD/target/debug/sample-server" --property 'Port:DWORD={port}'); }
 for language in c cpp rust; do
     mkdir $language && cd $language && cluster restype new Verified --lang $language && cd verified
-    if test $language = rust; then cargo build && library=target/debug/libverified.so; else make && library=libverified.so; fi
-    for seed in $(seq $RUNS); do verify $library --seed $seed >report || { cat report; exit 1; }; done
+    if test $language = rust; then use_server && cargo build && library=target/debug/libverified.so; else use_file && make && library=libverified.so; fi
+    for seed in $(seq $RUNS); do verify $library --seed $seed >report && grep 'no problems found' report || { cat report; exit 1; }; done
     cd ../..
 done
 cd rust/verified
-sed -i 's/^    fn is_alive.*/&\n        std::mem::forget(self.path());/; s/^    fn offline.*/&\n        assert!(self.path().is_empty());/' src/lib.rs
+sed -i 's/^    fn is_alive.*/&\n        std::mem::forget(running.address.to_string());/; s/^    fn offline.*/&\n        assert!(running.address.is_ipv6());/' src/lib.rs
 cargo build
 verify $library --only 'online and offline' | tee report || true
 grep "^src/lib.rs:$(grep -n 'assert!' src/lib.rs | cut -d: -f1): error: the library panics here" report
@@ -84,10 +86,30 @@ cargo build
 verify $library --only leaks | tee report || true
 grep "error: with every poll, memory" report && grep "is_alive at src/lib.rs:$(grep -n forget src/lib.rs | cut -d: -f1)$" report
 cd ../../cpp/verified
+use_file
 sed -i 's/^DWORD WINAPI VerifiedOffline.*/&\n    static int *volatile lost; lost = new int; (void)lost;/' verified.cpp
 make
 verify libverified.so --only leaks | tee report || true
 grep "^verified.cpp:$(grep -n 'new int' verified.cpp | cut -d: -f1): error: with every Online and Offline, memory" report"#;
+
+/// The generated tests fail for a type whose IsAlive never succeeds.
+const TEMPLATES_THAT_ARE_NEVER_ALIVE: &str = r#"cluster restype new Sick --lang c
+sed -i 's/{ return SickIsAlive(id); }/{ return id != NULL; }/; s/return is_alive;/return is_alive \&\& FALSE;/' sick/sick.c
+make -C sick test >report && exit 1
+grep 'FAILED.*no event 1069' report
+cluster restype new Ill
+cd ill
+sed -i 's/probe(running.address)/Err(Error::new(ERROR_INVALID_DATA, running.address.to_string()))/' src/lib.rs
+cargo test >report && exit 1
+grep 'FAILED.*no event 1069' report"#;
+
+/// As a DLL, the Rust template gets a disk and an address from the verifier, and stops its server with Ctrl+Break.
+const RUST_TEMPLATE_AS_DLL: &str = r#"cluster restype new Graceful
+cd graceful
+x86_64-w64-mingw32-gcc "$SERVER" -o server.exe -lws2_32
+FAREWELL=$PWD/farewell cluster dll test "$(cluster dll build --profile dev)" --type Graceful --only 'online and offline' \
+    --property "Program=Z:$PWD/server.exe" --property 'Port:DWORD={port}'
+test "$(cat farewell)" = 127.0.1.1"#;
 
 /// Packages the build under test as `tar` or `deb`, and returns the file.
 pub(super) fn build_package(test_dir: &TestDir, format: &str) -> PathBuf {
@@ -146,7 +168,7 @@ impl Installation {
     }
 }
 
-#[requires(make)]
+#[requires(make, procps)]
 #[test]
 fn script_and_ci_guide_commands_succeed() {
     let installation = Installation::new();
@@ -196,6 +218,22 @@ fn rust_type_runs_its_program_on_its_disk_as_a_library_and_as_a_dll() {
 fn templates_raise_no_false_alarm_and_their_mistakes_have_lines() {
     let script = format!("RUNS={}\n{TEMPLATES_UNDER_THE_VERIFIER}", wolfden_tests::verifier_runs());
     let output = Installation::new().run("verified", &script);
+    assert!(output.status.success(), "{}", combined_output(&output));
+}
+
+#[requires(make)]
+#[test]
+fn generated_tests_run_the_real_health_check() {
+    let output = Installation::new().run("sick", TEMPLATES_THAT_ARE_NEVER_ALIVE);
+    assert!(output.status.success(), "{}", combined_output(&output));
+}
+
+#[requires(wine, mingw)]
+#[test]
+fn rust_template_as_a_dll_gets_providers_and_stops_gracefully() {
+    let _ = windows::build_dir();
+    let server = artifacts::root().join("tests/fixtures/windows/graceful_server.c");
+    let output = Installation::new().run("graceful", &format!("SERVER={server:?}\n{RUST_TEMPLATE_AS_DLL}"));
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 

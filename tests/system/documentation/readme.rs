@@ -53,7 +53,8 @@ fn guide_example_matches_source() {
 #[test]
 fn examples_are_excerpts_of_tested_sources() {
     for (page, language, path) in [
-        ("README.md", "rust", "examples/hello-resource/src/lib.rs"),
+        ("README.md", "rust", "crates/resapi/README.md"),
+        ("docs/authors/rust.md", "rust", "crates/wolfden-scaffold/templates/rust/src/lib.rs.in"),
         ("docs/resource-types.md", "rust", "examples/hello-resource/src/tests.rs"),
         ("docs/resource-types.md", "c", "examples/c/counter.c"),
     ] {

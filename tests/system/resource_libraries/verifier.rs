@@ -1,5 +1,7 @@
 //! The verifier of `cluster dll test`: it names the line of each mistake, and has nothing to say about correct types.
 
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
@@ -42,11 +44,11 @@ const FAULTS: &[(&str, &str, &str, bool)] = &[
     ("stale-property", "properties take effect", "property", false),
     ("no-5024", "properties take effect", "property", false),
     ("long-value", "unusual values", "memory", true),
-    ("zombie-is-alive", "sabotage", "health", true),
-    ("lock-kept", "sabotage", "lock", true),
-    ("offline-early", "frozen application", "still-running", true),
-    ("graceful-terminate", "frozen application", "slow", true),
-    ("early-online", "failed start", "status", false),
+    ("zombie-is-alive", "damage while online", "health", true),
+    ("lock-kept", "damage while online", "lock", true),
+    ("offline-early", "damage while stopping", "still-running", true),
+    ("graceful-terminate", "damage while online", "slow", true),
+    ("early-online", "online and offline", "status", false),
     ("unchecked-allocation", "failing calls in Open", "crash", true),
     ("no-last-error", "failing calls in Open", "open", true),
     ("silent-failure", "failing calls in Online", "status", false),
@@ -58,6 +60,40 @@ const FAULTS: &[(&str, &str, &str, bool)] = &[
     ("freed-under-poll", "schedules while online", "memory", true),
     ("static-buffer", "schedules of two resources", "race", false),
 ];
+
+/// A switch of `tally.c`, the case that finds it, and the rule and part of the text of the report's first finding.
+const REAL_BUGS: &[(&str, &str, &str, &str)] = &[
+    ("F_NO_ESCALATION", "damage while stopping", "time-limit", "Offline still reports progress"),
+    ("M_NO_START_LIMIT", "damage while starting", "time-limit", "although StartTimeout is 2s"),
+    ("F_FIXED_START_LIMIT", "damage while starting", "time-limit", "Online gives up"),
+    ("F_LOST_PID_FILE", "damage while stopping", "still-running", "tallyd.pid is missing"),
+    ("F_WRITER_UNWATCHED", "damage while online", "health", "process number 2 is killed"),
+    ("F_EMPTY_PID_FILE", "damage by power failure", "lifecycle", "tallyd.pid is empty"),
+    ("F_RUN_DIR_MISSING", "damage by power failure", "lifecycle", "Online ended in a failure"),
+    ("F_CRASH_ON_NEW_RESOURCE", "no properties", "crash", "NULL pointer"),
+    ("M_TRUSTS_PID_FILE", "damage before failover", "bystander", "the verifier has blocked it"),
+    ("M_NEVER_PROBES", "damage while online", "health", "IsAlive still succeeds"),
+    ("M_OPEN_NEEDS_DISK", "passive node", "lifecycle", "cannot reach the disk"),
+];
+
+const TALLY_PROPERTIES: &[&str] = &["DataDir={disk}/data-{}", "RunDir={temp}/run-{}", "Port:DWORD={port}"];
+
+/// A type that runs a daemon with a pid file and two processes, built with one switch.
+fn tally(test_dir: &TestDir, switch: &str) -> PathBuf {
+    let folder = test_dir.path().join(switch);
+    std::fs::create_dir(&folder).expect("the folder can be created");
+    let daemon = folder.join("tallyd");
+    let built = Command::new("cc").arg(fixture("tally/tallyd.c")).arg("-o").arg(&daemon).status();
+    assert!(built.expect("cc can be started").success());
+    let flags = ["-g", "-O0", &format!("-D{switch}"), &format!("-DTALLYD={daemon:?}")];
+    artifacts::c_library_with(&fixture("tally/tally.c"), &folder, &flags)
+}
+
+fn findings_of(output: &Output) -> Vec<Value> {
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", combined_output(output)));
+    report["Findings"].as_array().cloned().unwrap_or_default()
+}
 
 fn fixture(name: &str) -> PathBuf {
     artifacts::root().join("tests/fixtures").join(name)
@@ -88,9 +124,7 @@ fn findings(library: &Path, fault: &str, case: &str) -> (Option<i32>, Vec<Value>
 
 fn findings_in_type(library: &Path, type_name: &str, fault: &str, case: &str) -> (Option<i32>, Vec<Value>) {
     let output = dll_test(library, type_name, &[PATH], fault, &["--only", case, "--json"]);
-    let report: Value =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{fault}: {}", combined_output(&output)));
-    (output.status.code(), report["Findings"].as_array().cloned().unwrap_or_default())
+    (output.status.code(), findings_of(&output))
 }
 
 /// Says what is wrong, unless the mistake fails the case with this rule at this line.
@@ -119,12 +153,12 @@ fn check_all<T: Sync>(items: &[T], check: impl Fn(&T) -> Option<String> + Sync) 
     assert!(complaints.is_empty(), "{}", complaints.join("\n"));
 }
 
-/// Says what is wrong, unless every case passes in each of `WOLFDEN_VERIFIER_RUNS` runs.
+/// Says what is wrong, unless every case passes, without a warning about damage, in each of `WOLFDEN_VERIFIER_RUNS` runs.
 fn check_correct(library: &Path, type_name: &str, properties: &[&str]) -> Option<String> {
     (1..=wolfden_tests::verifier_runs()).find_map(|seed| {
         let output = dll_test(library, type_name, properties, "", &["--seed", &seed.to_string()]);
         let text = combined_output(&output);
-        (!output.status.success() || !text.contains("0 failed, 0 not run"))
+        (!output.status.success() || !text.contains("0 failed, 0 not run") || text.contains("warning: when "))
             .then(|| format!("{type_name}, seed {seed}:\n{text}"))
     })
 }
@@ -136,6 +170,107 @@ fn each_mistake_is_found_with_its_line() {
     check_all(FAULTS, |(fault, case, rule, is_marked)| {
         check_fault(&library, fault, case, rule, is_marked.then(|| marked_line("spool.c", fault)))
     });
+}
+
+#[test]
+fn bugs_of_real_agents_are_reported_first_and_with_a_line() {
+    let test_dir = TestDir::new();
+    check_all(REAL_BUGS, |(switch, case, rule, text)| {
+        let found = findings_of(&dll_test(
+            &tally(&test_dir, switch),
+            "Tally",
+            TALLY_PROPERTIES,
+            "",
+            &["--only", case, "--json"],
+        ));
+        let is_expected = |finding: &Value| {
+            finding["Rule"] == *rule && finding["Text"].to_string().contains(text) && finding["Line"].is_u64()
+        };
+        (!found.first().is_some_and(is_expected)).then(|| format!("{switch}: {found:#?}"))
+    });
+}
+
+#[test]
+fn correct_daemon_survives_all_damage_and_a_passive_node_cannot_see_its_pid_file() {
+    let test_dir = TestDir::new();
+    let library = tally(&test_dir, "OK_TERMINATE_BY_PID_FILE");
+    check_all(
+        &[
+            "damage while starting",
+            "damage while online",
+            "damage while stopping",
+            "passive node",
+            "damage by power failure",
+            "damage before failover",
+        ],
+        |case| {
+            let text = combined_output(&dll_test(&library, "Tally", TALLY_PROPERTIES, "", &["--only", case]));
+            (!text.contains("no problems found")).then_some(text)
+        },
+    );
+}
+
+#[test]
+fn early_online_is_the_only_finding_of_a_whole_run() {
+    let test_dir = TestDir::new();
+    let found = findings_of(&dll_test(&spool(&test_dir, &[]), "Spool", &[PATH], "early-online", &["--json"]));
+    let [finding] = &found[..] else { panic!("{found:#?}") };
+    assert!(finding["Text"].to_string().contains("before the application is ready"), "{finding}");
+}
+
+#[test]
+fn script_that_trusts_its_pid_file_kills_a_bystander() {
+    let test_dir = TestDir::new();
+    let script = test_dir.path().join("agent.sh");
+    let text = "#!/bin/sh\ntest $1 = Online || exit 0\nkill $(cat $RESOURCE_PIDFILE)\nsleep 600 & echo $! >$RESOURCE_PIDFILE\n";
+    std::fs::write(&script, text).expect("the script can be written");
+    std::fs::set_permissions(&script, Permissions::from_mode(0o755)).expect("the script is ours");
+    let properties = [&format!("ScriptFilepath={}", script.display()), "PidFile={disk}/pid"];
+    let output = dll_test(
+        Path::new("clusres.dll"),
+        "Generic Script",
+        &properties,
+        "",
+        &["--only", "damage before failover", "--json"],
+    );
+    assert!(findings_of(&output).iter().any(|finding| finding["Rule"] == "bystander"), "{}", combined_output(&output));
+}
+
+#[test]
+fn dll_main_can_refuse_the_load_and_a_null_control_function_is_a_warning() {
+    let test_dir = TestDir::new();
+    let library = spool(&test_dir, &[]);
+    let report =
+        |fault| combined_output(&dll_test(&library, "Spool", &[PATH], fault, &["--only", "online and offline"]));
+    let text = report("attach-fails");
+    assert!(text.contains("its DllMain returned FALSE"), "{text}");
+    let text = report("no-controls");
+    assert!(
+        text.contains("warning: the function table has NULL for ResourceControl,") && text.contains("0 failed"),
+        "{text}"
+    );
+}
+
+#[requires(wine, mingw)]
+#[test]
+fn service_that_a_dll_drives_is_installed_and_damaged() {
+    let test_dir = TestDir::new();
+    let dll = windows::c_dll_with(&fixture("windows/service_dll.c"), test_dir.path().join("driver.dll"), &["-g"]);
+    let service = test_dir.path().join("service.exe");
+    let built =
+        Command::new("x86_64-w64-mingw32-gcc").arg(fixture("windows/test_service.c")).arg("-o").arg(&service).status();
+    assert!(built.expect("mingw can be started").success());
+    // This installer fails if the service exists already.
+    let install = format!(r#""$WINE" {service:?} install Driven 'C:\running'"#);
+    let errors = |fault| {
+        let more = ["--before", &install, "--only", "damage while online", "--json"];
+        let mut found = findings_of(&dll_test(&dll, "Service Driver", &["Service=Driven"], fault, &more));
+        // Its Offline waits for the process itself, which can take 300 ms on a busy machine.
+        found.retain(|finding| finding["Severity"] == "error" && finding["Rule"] != "slow");
+        found.iter().map(|finding| finding["Text"].clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(errors(""), [""; 0]);
+    assert_eq!(errors("never-asks"), ["when the application is killed, IsAlive still succeeds after 5s"]);
 }
 
 /// The two types of `planted_faults`, by the name of their source. They were written without knowledge of the verifier.
@@ -320,7 +455,11 @@ fn mistakes_of_a_dll_are_found_under_wine() {
         let report: Value =
             serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", combined_output(&output)));
         // Its Online starts a process itself, which on a busy machine does take more than 300 ms.
-        let findings = report["Findings"].as_array().into_iter().flatten().filter(|finding| finding["Rule"] != "slow");
+        let findings = report["Findings"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|finding| finding["Rule"] != "slow" && finding["Severity"] == "error");
         found.extend(
             findings.map(|finding| (finding["Line"].as_u64(), finding["Rule"].as_str().unwrap_or_default().to_owned())),
         );

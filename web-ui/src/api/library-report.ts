@@ -103,6 +103,6 @@ export function summarizeReport(report: Inspection | TestReport): { text: string
   const counts = `${passed} passed, ${failed} failed, ${notRun} not run`;
   return {
     isGood: failed === 0 && notRun === 0,
-    text: `${report.type} ${failed > 0 ? 'breaks rules of the Resource API' : notRun > 0 ? 'could not be tested' : 'keeps the rules'}: ${counts}.`,
+    text: `${report.type} ${failed > 0 ? 'breaks rules of the Resource API' : notRun > 0 ? 'could not be tested' : 'has no errors'}: ${counts}.`,
   };
 }

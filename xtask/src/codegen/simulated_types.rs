@@ -29,7 +29,7 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
     let mut text = String::from(
         "//! Every simulated type. Made from docs/reference/data/resource-types.csv and private-properties.csv by `cargo xtask codegen`.\n\
          //! What these tables mark as uncertain is left out.\n\n\
-         use resapi::{Property, Required, ResourceClass};\n\nuse super::{SimulatedType, row};\n\n\
+         use resapi::properties::Property;\nuse resapi::{Required, ResourceClass};\n\nuse super::{SimulatedType, row};\n\n\
          /// Name, why it is simulated, class, required dependencies, private properties.\n#[rustfmt::skip]\npub(super) const TABLE: &[SimulatedType] = &[\n",
     );
     for row in types.iter().filter(|row| row[IS_IMPLEMENTED] != "yes") {

@@ -18,7 +18,7 @@ pub enum Dll {
     /// The library is loaded, in a monitor that is thrown away. Of a Generic Script (.vbs, .js) it lists what the script uses and
     /// Wolfden lacks, without running it. Exit code 0: it can be used; 1: it cannot.
     Inspect(Inspect),
-    /// Tests whether a library keeps the rules of the Resource API
+    /// Tests whether a library follows the rules of the Resource API
     ///
     /// Runs full life cycles of resources in monitors of their own, watches what the library acquires and starts, and makes its
     /// calls fail and overlap. Build it with -g, and findings have source lines. Nothing of a running cluster is touched. Exit code 0: it keeps

@@ -15,9 +15,16 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
             disks.retain(|disk| !available || disk.resource.is_none());
             let row = |disk: &DiskView| {
                 let number = disk.number.map(|number| number.to_string()).unwrap_or_default();
-                [number, disk.name.clone(), disk.id.clone(), disk.resource.clone().unwrap_or_default()]
+                [
+                    number,
+                    disk.name.clone(),
+                    disk.id.clone(),
+                    disk.resource.clone().unwrap_or_default(),
+                    disk.volume_path.clone(),
+                ]
             };
-            session.print(&disks, || output::table(&["Number", "Name", "Id", "Resource"], disks.iter().map(row)))
+            session
+                .print(&disks, || output::table(&["Number", "Name", "Id", "Resource", "Path"], disks.iter().map(row)))
         }
         Disk::Add { disk, name } => {
             session.bring_online(session.client.add_disk(&disk, &NewDiskResource { name })).await

@@ -219,6 +219,8 @@ pub(crate) fn set_wine_env<'a>(command: &'a mut Command, prefix: &Path) -> &'a m
             "WINEDLLOVERRIDES",
             format!("clusapi,resutils=n,b;winemenubuilder.exe,mscoree,mshtml=d;{}", stub_programs::load_order()),
         )
+        // Debian's Wine looks for a prefix's server below TMPDIR, which differs between a node and a terminal.
+        .env_remove("TMPDIR")
         .env_remove("DISPLAY")
         .env_remove("WAYLAND_DISPLAY")
 }

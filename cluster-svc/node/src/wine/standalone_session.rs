@@ -85,6 +85,11 @@ impl StandaloneSession {
         command
     }
 
+    /// Makes any `wine` that `command` runs use this session.
+    pub fn join(&self, command: &mut Command) {
+        prefix::set_wine_env(command, &self.folder.join(prefix::PREFIX_DIR)).env("WINE", &self.installation.loader);
+    }
+
     /// The command that starts a monitor in the Wine session, without its connection settings.
     pub fn monitor_command(&self) -> Command {
         let mut command = Command::new(&self.executable);

@@ -26,7 +26,7 @@ use cluster_api::codes::win32;
 use cluster_api::{NodeId, Refusal};
 use cluster_engine::replica::{StoredState, VoterId};
 use cluster_engine::{DeviceRecord, DeviceRecords};
-use resapi::Failure;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wolfden_os::atomic_files::{self, publish_new};
@@ -57,8 +57,8 @@ const NEW_STORE_HINT: &str =
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DeviceError {
     /// The storage path is cut.
-    #[error(transparent)]
-    Unreachable(Failure),
+    #[error("{0}")]
+    Unreachable(resapi::Error),
     /// An I/O error.
     #[error("{path}: {error}; check that the quorum device is connected, is writable and has free space")]
     Io { path: PathBuf, error: io::Error },

@@ -8,7 +8,6 @@ use std::path::{Component, Path, PathBuf};
 use clusreg::Hive;
 use clusres::storage::device::{self, DiskSelector};
 use cluster_api::Guid;
-use resapi::Failure;
 
 use super::cloud_settings::CloudSettings;
 
@@ -20,11 +19,17 @@ const OTHER_TYPES_DIR: &str = "quorum";
 /// Why the witness's folder cannot be located.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LocationError {
-    #[error(transparent)]
-    Device(#[from] Failure),
+    #[error("{0}")]
+    Device(resapi::Error),
     /// The value of `Quorum\Path`, which leads out of the device.
     #[error("{0} is not a folder on the quorum device; set another one with the quorum, {DEFAULT_FOLDER} for example")]
     InvalidPath(String),
+}
+
+impl From<resapi::Error> for LocationError {
+    fn from(error: resapi::Error) -> Self {
+        Self::Device(error)
+    }
 }
 
 /// Where the witness's store is.

@@ -59,6 +59,7 @@ pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result
             id: format!("{{{}}}", disk.id),
             signature: disk.signature,
             path: disk.folder.display().to_string(),
+            volume_path: disk.volume.display().to_string(),
             size: disk.total_bytes,
             free_space: disk.free_bytes,
             resource: used.iter().position(|folder| folder.starts_with(&disk.folder)).map(|index| users[index].clone()),

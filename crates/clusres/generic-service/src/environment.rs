@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 /// A handle to a process. It keeps referring to the same process even if the pid is reused.
 pub trait Process: Send + Sync + std::fmt::Debug {
@@ -49,7 +49,7 @@ pub fn init(env: NodeEnvironment) {
 ///
 /// # Errors
 /// `ERROR_INVALID_STATE` if `init` has not been called.
-pub(crate) fn current() -> Result<&'static NodeEnvironment, Failure> {
-    let missing = || Failure::new(win32::ERROR_INVALID_STATE, "this monitor was not given the name of its node");
+pub(crate) fn current() -> Result<&'static NodeEnvironment> {
+    let missing = || Error::new(win32::ERROR_INVALID_STATE, "this monitor was not given the name of its node");
     ENVIRONMENT.get().ok_or_else(missing)
 }

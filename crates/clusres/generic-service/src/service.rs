@@ -1,11 +1,10 @@
 //! Lifecycle of a service resource.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceType, providers};
-use windows_service::Error;
+use resapi::{Context, Error, Guard, Properties, ResourceType, Result, Worker, providers};
+
 use windows_service::service::{Service, ServiceAccess, ServiceState, ServiceStatus};
 use windows_service::service_manager::{ServiceManager, ServiceManagerAccess};
 
@@ -23,117 +22,147 @@ const STOP_REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A Generic Service resource that controls a Windows service.
 pub(crate) struct GenericService {
+    env: &'static NodeEnvironment,
+}
+
+/// A service that is online.
+pub(crate) struct RunningService {
+    controller: Guard<Controller>,
+    process: Box<dyn Process>,
+}
+
+/// Talks to the service control manager about one service.
+struct Controller {
     context: Context,
     env: &'static NodeEnvironment,
-    /// The service's process, once the service is running.
-    process: Mutex<Option<Box<dyn Process>>>,
+    settings: Settings,
+}
+
+#[derive(Properties)]
+pub(crate) struct Settings {
+    service_name: String,
+    #[property(default = "")]
+    startup_parameters: String,
+    #[property(default = false)]
+    use_network_name: bool,
 }
 
 impl ResourceType for GenericService {
-    const NAME: &'static str = "Generic Service";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("ServiceName").required(),
-        Property::text("StartupParameters"),
-        Property::number("UseNetworkName", 0).range(0, 1),
-    ];
+    const NAME: &str = "Generic Service";
+    type Properties = Settings;
+    type Running = RunningService;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(GenericService { context, env: environment::current()?, process: Mutex::default() })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(GenericService { env: environment::current()? })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.process().take();
-        let service = self.service()?;
-        self.stop_if_running(&service, progress)?;
-        self.start(&service)?;
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningService> {
+        let controller = Controller { context: Context::clone(cx), env: self.env, settings };
+        let service = controller.service()?;
+        controller.stop_if_running(&service, cx)?;
+        let controller = cx.guard(controller, |controller| {
+            controller.terminate();
+            Ok(())
+        })?;
+        controller.start(&service)?;
+        let mut checkpoint = None;
         loop {
-            let status = self.query_status(&service)?;
-            let process = status.process_id.and_then(|pid| self.env.system.open_process(pid));
-            let has_exited = process.as_ref().is_none_or(|process| process.has_exited());
-            match status.current_state {
-                ServiceState::Running if !has_exited => {
-                    *self.process() = process;
-                    return Ok(());
+            let status = controller.query_status(&service)?;
+            match (status.current_state, controller.live_process(&status)) {
+                (ServiceState::Running, Some(process)) => return Ok(RunningService { controller, process }),
+                (ServiceState::Running | ServiceState::Stopped | ServiceState::StopPending, _) => {
+                    let text = format!("the service {} stopped while starting; see its own log", controller.name());
+                    return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text));
                 }
-                ServiceState::Running | ServiceState::Stopped | ServiceState::StopPending => {
-                    let text = format!("the service {} stopped while starting; see its own log", self.name());
-                    return Err(Failure::new(win32::ERROR_PROCESS_ABORTED, text));
-                }
-                ServiceState::StartPending
-                | ServiceState::ContinuePending
-                | ServiceState::PausePending
-                | ServiceState::Paused => {}
-            }
-            if !progress.wait(POLL_INTERVAL) || !progress.checkpoint() {
-                return Err(Failure::stopped());
+                _ => wait_for_progress(&status, &mut checkpoint, cx)?,
             }
         }
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        if self.has_exited() {
+    fn looks_alive(&self, running: &mut RunningService, cx: &Context) -> bool {
+        self.is_alive(running, cx).is_ok()
+    }
+
+    fn is_alive(&self, running: &mut RunningService, _: &Context) -> Result {
+        let RunningService { controller, process } = running;
+        if process.has_exited() {
             let text =
-                format!("the process of the service {} has ended; the service was not told to stop", self.name());
-            return Err(Failure::new(win32::ERROR_PROCESS_ABORTED, text));
+                format!("the process of the service {} has ended; the service was not told to stop", controller.name());
+            return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text));
         }
-        match self.query_status(&self.service()?)?.current_state {
+        match controller.query_status(&controller.service()?)?.current_state {
             ServiceState::Running | ServiceState::StartPending => Ok(()),
             ServiceState::Stopped
             | ServiceState::StopPending
             | ServiceState::ContinuePending
             | ServiceState::PausePending
-            | ServiceState::Paused => Err(Failure::new(
+            | ServiceState::Paused => Err(Error::new(
                 win32::ERROR_SERVICE_NOT_ACTIVE,
-                format!("the service {} is no longer running", self.name()),
+                format!("the service {} is no longer running", controller.name()),
             )),
         }
     }
 
-    fn looks_alive(&self) -> bool {
-        self.is_alive().is_ok()
+    fn offline(&self, running: RunningService, cx: &Worker) -> Result {
+        running.controller.stop(&running.controller.service()?, &*running.process, cx)?;
+        running.controller.dismiss();
+        Ok(())
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        let stopped = self.stop(&self.service()?, progress);
-        if stopped.is_ok() {
-            self.process().take();
+    fn terminate(&self, cx: &Context) {
+        // A service outlives a monitor that crashed, and then has no guard.
+        if let Ok(settings) = Settings::load(cx.stored()) {
+            Controller { context: cx.clone(), env: self.env, settings }.terminate();
         }
-        stopped
-    }
-
-    fn terminate(&self) {
-        if self.has_exited() {
-            self.process().take();
-            return;
-        }
-        let deadline = Instant::now() + TERMINATE_TIMEOUT;
-        let mut pid = None;
-        if let Ok(service) = self.service() {
-            // If the stop request fails, the process is killed below.
-            let _ = service.stop();
-            while let Ok(status) = service.query_status() {
-                if status.current_state == ServiceState::Stopped {
-                    self.process().take();
-                    return;
-                }
-                pid = status.process_id;
-                if Instant::now() > deadline {
-                    break;
-                }
-                std::thread::sleep(POLL_INTERVAL);
-            }
-        }
-        // The service did not stop, or its state cannot be queried.
-        self.kill_process(pid);
     }
 }
 
-impl GenericService {
-    fn name(&self) -> String {
-        self.context.properties().text("ServiceName")
+/// Sleeps once. Only the service's own progress is reported, so PendingTimeout ends the wait for a hung service.
+fn wait_for_progress(status: &ServiceStatus, last_checkpoint: &mut Option<u32>, cx: &Worker) -> Result {
+    if last_checkpoint.replace(status.checkpoint) != Some(status.checkpoint) {
+        cx.checkpoint()?;
+    }
+    cx.sleep(POLL_INTERVAL)
+}
+
+impl Controller {
+    fn name(&self) -> &str {
+        &self.settings.service_name
     }
 
-    fn service(&self) -> Result<Service, Failure> {
+    fn live_process(&self, status: &ServiceStatus) -> Option<Box<dyn Process>> {
+        self.env.system.open_process(status.process_id?).filter(|process| !process.has_exited())
+    }
+
+    /// Asks the service to stop, and kills it if it does not stop soon.
+    fn terminate(&self) {
+        let Ok(service) = self.service() else { return };
+        let Ok(status) = service.query_status() else { return };
+        let process = self.live_process(&status);
+        let has_stopped = || match &process {
+            Some(process) if process.has_exited() => true,
+            None if status.current_state == ServiceState::Running => true,
+            _ => service.query_status().is_ok_and(|status| status.current_state == ServiceState::Stopped),
+        };
+        let deadline = Instant::now() + TERMINATE_TIMEOUT;
+        if !has_stopped() {
+            // If the stop request fails, the process is killed below.
+            let _ = service.stop();
+        }
+        while Instant::now() < deadline && !has_stopped() {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        if has_stopped() {
+            return;
+        }
+        let Some(process) = process.or_else(|| self.live_process(&service.query_status().ok()?)) else { return };
+        self.context.log().warning(format!("the service {} does not stop; its process is ended", self.name()));
+        if !process.terminate() && !process.has_exited() {
+            self.context.log().error(format!("the process of the service {} cannot be ended", self.name()));
+        }
+    }
+
+    fn service(&self) -> Result<Service> {
         let manager = ServiceManager::local_computer(None::<&str>, ServiceManagerAccess::CONNECT).map_err(|error| {
             self.to_failure("cannot be opened: the service control manager does not answer", &error)
         })?;
@@ -151,29 +180,28 @@ impl GenericService {
             })
     }
 
-    fn query_status(&self, service: &Service) -> Result<ServiceStatus, Failure> {
+    fn query_status(&self, service: &Service) -> Result<ServiceStatus> {
         service.query_status().map_err(|error| self.to_failure("cannot be queried for its state", &error))
     }
 
     /// Stops the service if it is already running, so that the resource starts it itself.
-    fn stop_if_running(&self, service: &Service, progress: &Progress) -> Result<(), Failure> {
+    fn stop_if_running(&self, service: &Service, cx: &Worker) -> Result {
         let status = self.query_status(service)?;
         if status.current_state == ServiceState::Stopped {
             return Ok(());
         }
         // Wine still reports a service as running after its process was killed, but lets it be started again.
-        let process = status.process_id.and_then(|pid| self.env.system.open_process(pid));
-        if process.is_none_or(|process| process.has_exited()) {
+        let Some(process) = self.live_process(&status) else {
             self.context.log().info("the process of the service had exited unexpectedly; starting it again");
             return Ok(());
-        }
+        };
         self.context.log().info("the service runs already; it is stopped first, to be started as a resource");
-        self.stop(service, progress)
+        self.stop(service, &*process, cx)
     }
 
     /// Starts the service with its StartupParameters; with UseNetworkName, under the network name that it depends on.
-    fn start(&self, service: &Service) -> Result<(), Failure> {
-        let args = arguments::split(&self.context.properties().text("StartupParameters"));
+    fn start(&self, service: &Service) -> Result {
+        let args = arguments::split(&self.settings.startup_parameters);
         let config = service
             .query_config()
             .map_err(|error| self.to_failure("cannot be queried for its command line", &error))?;
@@ -181,7 +209,7 @@ impl GenericService {
         // A monitor that died during a start leaves its wrapper command in the configuration.
         let unwrapped = wrapper_command::parse_wrapped(&configured).map(|(_, original)| original.to_owned());
         let original = unwrapped.clone().unwrap_or_else(|| configured.clone());
-        let name = (self.context.properties().number("UseNetworkName") == 1).then(|| self.network_name());
+        let name = self.settings.use_network_name.then(|| self.network_name());
         let wanted =
             name.map_or_else(|| original.clone(), |name| wrapper_command::wrap(&self.env.program, &name, &original));
         if wanted != configured {
@@ -194,9 +222,9 @@ impl GenericService {
         started
     }
 
-    fn set_command(&self, command: &str) -> Result<(), Failure> {
-        self.env.system.set_service_command(&self.name(), command).map_err(|code| {
-            Failure::new(code, format!("the command of the service {} cannot be changed to {command}", self.name()))
+    fn set_command(&self, command: &str) -> Result {
+        self.env.system.set_service_command(self.name(), command).map_err(|code| {
+            Error::new(code, format!("the command of the service {} cannot be changed to {command}", self.name()))
         })
     }
 
@@ -209,11 +237,13 @@ impl GenericService {
     }
 
     /// Requests the service to stop and waits until it has.
-    fn stop(&self, service: &Service, progress: &Progress) -> Result<(), Failure> {
+    fn stop(&self, service: &Service, process: &dyn Process, cx: &Worker) -> Result {
         let deadline = Instant::now() + STOP_REQUEST_TIMEOUT;
         let mut is_requested = false;
+        let mut checkpoint = None;
         loop {
-            if self.has_exited() || self.query_status(service)?.current_state == ServiceState::Stopped {
+            let status = self.query_status(service)?;
+            if process.has_exited() || status.current_state == ServiceState::Stopped {
                 return Ok(());
             }
             // A service that is still starting rejects the request, so it is repeated.
@@ -226,41 +256,17 @@ impl GenericService {
                     Err(_) => {}
                 }
             }
-            if !progress.wait(POLL_INTERVAL) || !progress.checkpoint() {
-                return Err(Failure::stopped());
-            }
+            wait_for_progress(&status, &mut checkpoint, cx)?;
         }
     }
 
-    /// Kills the process of a service that does not stop.
-    fn kill_process(&self, pid: Option<u32>) {
-        let handle = self.process().take();
-        let Some(process) = handle.or_else(|| pid.and_then(|pid| self.env.system.open_process(pid))) else {
-            return;
-        };
-        self.context.log().warning(format!("the service {} does not stop; its process is ended", self.name()));
-        if !process.terminate() && !process.has_exited() {
-            self.context.log().error(format!("the process of the service {} cannot be ended", self.name()));
-        }
-    }
-
-    /// Whether the process of the service that was online has exited.
-    fn has_exited(&self) -> bool {
-        self.process().as_ref().is_some_and(|process| process.has_exited())
-    }
-
-    fn process(&self) -> MutexGuard<'_, Option<Box<dyn Process>>> {
-        self.process.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn to_failure(&self, problem: &str, error: &Error) -> Failure {
+    fn to_failure(&self, problem: &str, error: &windows_service::Error) -> Error {
         let (code, reason) = match error {
-            Error::Winapi(error) => (error.raw_os_error().and_then(|code| u32::try_from(code).ok()), error.to_string()),
+            windows_service::Error::Winapi(error) => {
+                (error.raw_os_error().and_then(|code| u32::try_from(code).ok()), error.to_string())
+            }
             other => (None, other.to_string()),
         };
-        Failure::new(
-            code.unwrap_or(win32::ERROR_GEN_FAILURE),
-            format!("the service {} {problem}: {reason}", self.name()),
-        )
+        Error::new(code.unwrap_or(win32::ERROR_GEN_FAILURE), format!("the service {} {problem}: {reason}", self.name()))
     }
 }

@@ -10,7 +10,7 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use resapi::{Failure, Progress};
+use resapi::{Result, Worker};
 
 use crate::network::interface;
 use crate::network::subnet::Subnet;
@@ -37,7 +37,7 @@ impl AddressLease {
     /// # Errors
     /// `ERROR_CLUSTER_IPADDR_IN_USE` if another computer keeps the address, `ERROR_ACCESS_DENIED` if it cannot be
     /// added, `ERROR_OPERATION_ABORTED` if stopped.
-    pub(crate) fn acquire(subnet: Subnet, interface: String, progress: &Progress) -> Result<AddressLease, Failure> {
+    pub(crate) fn acquire(subnet: Subnet, interface: String, cx: &Worker) -> Result<AddressLease> {
         let mut waited = Duration::ZERO;
         while is_in_use_elsewhere(subnet.address, &interface) {
             if waited >= TAKEOVER_TIMEOUT {
@@ -46,9 +46,7 @@ impl AddressLease {
                     "another computer on the network answers for it",
                 ));
             }
-            if !progress.wait(PROBE_INTERVAL) {
-                return Err(Failure::stopped());
-            }
+            cx.sleep(PROBE_INTERVAL)?;
             waited += PROBE_INTERVAL;
         }
         interface::add(subnet, &interface)?;
@@ -73,7 +71,7 @@ impl AddressLease {
     ///
     /// # Errors
     /// `ERROR_ACCESS_DENIED` with the command's error output.
-    pub(crate) fn release(mut self) -> Result<(), Failure> {
+    pub(crate) fn release(mut self) -> Result {
         if let Some((stop, renewer)) = self.renewer.take() {
             drop(stop);
             // The thread cannot panic; joining ensures that no renewal follows the removal.

@@ -6,8 +6,8 @@ use std::io;
 use std::net::{IpAddr, Ipv6Addr, UdpSocket};
 use std::process::{Command, Output};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 use crate::network::address_lease::LIFETIME_S;
 use crate::network::subnet::{Subnet, interface_for, prefix_length_in};
@@ -39,12 +39,12 @@ pub fn subnet_length(address: IpAddr) -> Option<u32> {
 ///
 /// # Errors
 /// `ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP` when there is none.
-pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<String, Failure> {
+pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<String> {
     if !configured.is_empty() {
         return Ok(configured.to_owned());
     }
     interface_for(subnet, &list_addresses()).ok_or_else(|| {
-        Failure::new(
+        Error::new(
             win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP,
             format!(
                 "no interface of this node is in the network of {0}/{1} (event 1045: {0}); choose {2}, or name the interface in the private \
@@ -61,7 +61,7 @@ pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<Strin
 ///
 /// # Errors
 /// `ERROR_ACCESS_DENIED` with the command's error output.
-pub(crate) fn add(subnet: Subnet, interface: &str) -> Result<(), Failure> {
+pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
     let Subnet { address, prefix } = subnet;
     let output = if cfg!(target_os = "macos") {
         let target = if address.is_loopback() { "lo0" } else { interface };
@@ -77,7 +77,7 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result<(), Failure> {
     check_output(output).map_err(|error| {
         let code = win32::ERROR_ACCESS_DENIED;
         let remedy = remedy(address);
-        Failure::new(
+        Error::new(
             code,
             format!("{address} cannot be added to {interface} (event 1048: {interface}; {code}): {error}; {remedy}"),
         )
@@ -88,14 +88,14 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result<(), Failure> {
 ///
 /// # Errors
 /// `ERROR_ACCESS_DENIED` with the command's error output.
-pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result<(), Failure> {
+pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result {
     if cfg!(target_os = "macos") {
         return Ok(());
     }
     let (address, lifetime) = (format!("{}/{}", subnet.address, subnet.prefix), LIFETIME_S.to_string());
     let args = ["addr", "change", &address, "dev", interface, "valid_lft", &lifetime, "preferred_lft", &lifetime];
     check_output(Command::new("ip").args(args).output())
-        .map_err(|error| Failure::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}")))
+        .map_err(|error| Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be kept: {error}")))
 }
 
 /// The address family as `ifconfig` names it.
@@ -122,7 +122,7 @@ fn remedy(address: IpAddr) -> String {
 ///
 /// # Errors
 /// `ERROR_ACCESS_DENIED` with the command's error output.
-pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result<(), Failure> {
+pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result {
     let Subnet { address, prefix } = subnet;
     let output = if cfg!(target_os = "macos") {
         Command::new("ifconfig").args([interface, family(address), &address.to_string(), "-alias"]).output()
@@ -130,7 +130,7 @@ pub(crate) fn remove(subnet: Subnet, interface: &str) -> Result<(), Failure> {
         Command::new("ip").args(["addr", "del", &format!("{address}/{prefix}"), "dev", interface]).output()
     };
     check_output(output).map_err(|error| {
-        Failure::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be removed from {interface}: {error}"))
+        Error::new(win32::ERROR_ACCESS_DENIED, format!("{address} cannot be removed from {interface}: {error}"))
     })
 }
 

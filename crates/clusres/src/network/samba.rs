@@ -14,8 +14,8 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use wolfden_os::atomic_files;
 use wolfden_os::private_files;
 
@@ -45,7 +45,10 @@ impl Samba {
             return Samba { folder: sibling };
         }
         let name = format!("smb-{}-{:016x}", rustix::process::getuid().as_raw(), hasher.finish());
-        Samba { folder: std::env::temp_dir().join(name) }
+        let folder = std::env::temp_dir().join(&name);
+        // A lab node's temporary folder is as deep as its own directory.
+        let is_short = folder.as_os_str().len() <= MAX_PATH_BYTES;
+        Samba { folder: if is_short { folder } else { Path::new("/tmp").join(name) } }
     }
 
     /// The instance in an existing folder.
@@ -68,7 +71,7 @@ impl Samba {
         addresses: &[IpAddr],
         port: u16,
         login_file: &Path,
-    ) -> Result<Option<Vec<String>>, Failure> {
+    ) -> Result<Option<Vec<String>>> {
         let (Some(smbd), Some(_)) = (find_program("smbd"), find_program("pdbedit")) else { return Ok(None) };
         self.remove();
         private_files::create_dir(&self.folder)?;
@@ -84,7 +87,7 @@ impl Samba {
     ///
     /// # Errors
     /// File system errors, or a failure of `pdbedit` or `smbcontrol`.
-    pub(crate) fn refresh_login(&self, login_file: &Path) -> Result<(), Failure> {
+    pub(crate) fn refresh_login(&self, login_file: &Path) -> Result {
         let login = load_or_create_login(login_file)?;
         if login == load_or_create_login(&self.folder.join(LOGIN_FILE))? {
             return Ok(());
@@ -95,7 +98,7 @@ impl Samba {
 
     /// Ends the processes that serve clients: a session whose shares are only closed can connect them again without a
     /// password. Each process of this Samba has a socket named by its id, and the server replaces its own workers.
-    fn end_sessions(&self) -> Result<(), Failure> {
+    fn end_sessions(&self) -> Result {
         let server = fs::read_to_string(self.folder.join("smbd.pid"))?;
         for socket in fs::read_dir(self.folder.join("msg.sock"))?.flatten() {
             let process = socket.file_name().to_string_lossy().into_owned();
@@ -108,7 +111,7 @@ impl Samba {
     }
 
     /// Creates or replaces Samba's account, and notes what it was set to.
-    fn set_account(&self, (user, password): &(String, String)) -> Result<(), Failure> {
+    fn set_account(&self, (user, password): &(String, String)) -> Result {
         let mut command = Command::new(find_program("pdbedit").unwrap_or_else(|| "pdbedit".into()));
         command.arg("-s").arg(self.folder.join("smb.conf")).args(["-a", "-t", "-u", user]);
         run_with_input(command, &format!("{password}\n{password}\n"))?;
@@ -141,7 +144,7 @@ impl Samba {
     ///
     /// # Errors
     /// File system errors, or a failure of `smbcontrol`.
-    pub(crate) fn add_share(&self, share: &str, sections: &str) -> Result<(), Failure> {
+    pub(crate) fn add_share(&self, share: &str, sections: &str) -> Result {
         self.change_shares(|| private_files::write(&self.share_file(share), sections))
     }
 
@@ -153,7 +156,7 @@ impl Samba {
     ///
     /// # Errors
     /// As [`Samba::add_share`].
-    pub(crate) fn remove_share(&self, share: &str) -> Result<(), Failure> {
+    pub(crate) fn remove_share(&self, share: &str) -> Result {
         if !self.has_share(share) {
             return Ok(());
         }
@@ -166,7 +169,7 @@ impl Samba {
     }
 
     /// Applies `change` under a lock, regenerates the file with all shares, and has Samba reload it.
-    fn change_shares(&self, change: impl FnOnce() -> io::Result<()>) -> Result<(), Failure> {
+    fn change_shares(&self, change: impl FnOnce() -> io::Result<()>) -> Result {
         let lock = File::create(self.folder.join("shares.lock"))?;
         lock.lock()?;
         change()?;
@@ -180,7 +183,7 @@ impl Samba {
         self.smbcontrol("smbd", &["reload-config"])
     }
 
-    fn smbcontrol(&self, destination: &str, args: &[&str]) -> Result<(), Failure> {
+    fn smbcontrol(&self, destination: &str, args: &[&str]) -> Result {
         let Some(program) = find_program("smbcontrol") else { return Ok(()) };
         let mut command = Command::new(program);
         command.arg("-s").arg(self.folder.join("smb.conf")).arg(destination).args(args);
@@ -200,7 +203,7 @@ fn find_program(name: &str) -> Option<PathBuf> {
     folders.map(|folder| folder.join(name)).find(|program| program.is_file())
 }
 
-fn run_with_input(mut command: Command, input: &str) -> Result<(), Failure> {
+fn run_with_input(mut command: Command, input: &str) -> Result {
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
         stdin.write_all(input.as_bytes())?;
@@ -210,7 +213,7 @@ fn run_with_input(mut command: Command, input: &str) -> Result<(), Failure> {
         return Ok(());
     }
     let text = format!("{} says: {}", command.get_program().display(), String::from_utf8_lossy(&output.stderr).trim());
-    Err(Failure::new(win32::ERROR_GEN_FAILURE, text))
+    Err(Error::new(win32::ERROR_GEN_FAILURE, text))
 }
 
 /// Sets the password of the file servers on the node with this folder. The Cluster service calls it when it starts and
@@ -238,7 +241,7 @@ fn user_name() -> String {
 }
 
 /// Reads the user name and password. A monitor without a Cluster service generates them on first use.
-fn load_or_create_login(path: &Path) -> Result<(String, String), Failure> {
+fn load_or_create_login(path: &Path) -> Result<(String, String)> {
     if !path.exists() {
         let password = hex::encode(wolfden_os::random::bytes::<PASSWORD_BYTES>());
         atomic_files::publish_new(path, login_text(&user_name(), &password).as_bytes())?;
@@ -250,6 +253,6 @@ fn load_or_create_login(path: &Path) -> Result<(String, String), Failure> {
     };
     value("username").zip(value("password")).ok_or_else(|| {
         let text = format!("{} has no username and password; restart the node to write it again", path.display());
-        Failure::new(win32::ERROR_INVALID_DATA, text)
+        Error::new(win32::ERROR_INVALID_DATA, text)
     })
 }

@@ -4,8 +4,8 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use cluster_api::built_in_values;
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 /// An address and its network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,12 +21,12 @@ impl Subnet {
     ///
     /// # Errors
     /// `ERROR_INVALID_PARAMETER` with the text of event 1047 (address) or 1046 (mask).
-    pub(crate) fn parse(address: &str, mask: &str) -> Result<Subnet, Failure> {
+    pub(crate) fn parse(address: &str, mask: &str) -> Result<Subnet> {
         let address = parse_address(address)?;
         let prefix = match mask.trim() {
             "" if address.is_loopback() => 8,
             mask => built_in_values::subnet_mask(mask).map_err(|_| {
-                Failure::new(
+                Error::new(
                     win32::ERROR_INVALID_PARAMETER,
                     format!("the subnet mask `{mask}` is invalid (event 1046); set SubnetMask to something like 255.255.255.0"),
                 )
@@ -40,7 +40,7 @@ impl Subnet {
     ///
     /// # Errors
     /// `ERROR_INVALID_PARAMETER` with the text of event 1047.
-    pub(crate) fn parse_v6(address: &str, prefix: u32) -> Result<Subnet, Failure> {
+    pub(crate) fn parse_v6(address: &str, prefix: u32) -> Result<Subnet> {
         let parsed = built_in_values::ipv6_address(address).map_err(|advice| invalid_address(address, advice))?;
         let default_prefix = if parsed.is_loopback() { 128 } else { 64 };
         Ok(Subnet { address: parsed.into(), prefix: if prefix == 0 { default_prefix } else { prefix } })
@@ -58,15 +58,15 @@ impl Subnet {
     }
 }
 
-fn invalid_address(text: &str, advice: &str) -> Failure {
+fn invalid_address(text: &str, advice: &str) -> Error {
     let text = format!("the address `{text}` is invalid (event 1047); set Address again, and {advice}");
-    Failure::new(win32::ERROR_INVALID_PARAMETER, text)
+    Error::new(win32::ERROR_INVALID_PARAMETER, text)
 }
 
-fn parse_address(text: &str) -> Result<Ipv4Addr, Failure> {
+fn parse_address(text: &str) -> Result<Ipv4Addr> {
     if text.trim().is_empty() {
         let text = "there is no address (event 1362: Address); set Address to a unicast IPv4 address";
-        return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
+        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
     }
     built_in_values::ipv4_address(text).map_err(|advice| invalid_address(text, advice))
 }

@@ -1,23 +1,23 @@
 //! An application's command line: `%NAME%` is expanded from the environment, then the line is split by POSIX quoting
 //! rules. No other shell syntax applies.
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 /// Expands variables with `lookup` and splits the line into arguments; the first is the program.
 ///
 /// # Errors
 /// `ERROR_BAD_ARGUMENTS` when it is empty or a quote is not closed.
-pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Result<Vec<String>, Failure> {
+pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Result<Vec<String>> {
     let expanded = expand(text, lookup);
     let args = shlex::split(&expanded).ok_or_else(|| {
-        Failure::new(
+        Error::new(
             win32::ERROR_BAD_ARGUMENTS,
             format!("the command line `{expanded}` has a quote or backslash that is not closed; close it"),
         )
     })?;
     if args.first().is_none_or(|program| program.is_empty()) {
-        return Err(Failure::new(
+        return Err(Error::new(
             win32::ERROR_BAD_ARGUMENTS,
             "the command line names no program; set the private property CommandLine",
         ));
@@ -53,14 +53,14 @@ pub(crate) fn expand(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Str
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` with the line that has no name or holds a NUL.
-pub(crate) fn parse_environment(lines: &[String]) -> Result<Vec<(String, String)>, Failure> {
+pub(crate) fn parse_environment(lines: &[String]) -> Result<Vec<(String, String)>> {
     lines.iter().map(|line| line.trim_end_matches('\0')).filter(|line| !line.is_empty()).map(parse_assignment).collect()
 }
 
-fn parse_assignment(line: &str) -> Result<(String, String), Failure> {
+fn parse_assignment(line: &str) -> Result<(String, String)> {
     match cluster_api::built_in_values::variable(line) {
         Ok((name, value)) => Ok((name.to_owned(), value.to_owned())),
-        Err(_) => Err(Failure::new(
+        Err(_) => Err(Error::new(
             win32::ERROR_INVALID_PARAMETER,
             format!("`{line}` in the property Environment is not of the form NAME=value"),
         )),

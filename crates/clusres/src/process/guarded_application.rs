@@ -15,8 +15,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_info;
@@ -84,7 +84,7 @@ impl std::fmt::Display for ProgramExit {
 enum Phase {
     Starting,
     Running(Pid),
-    StartFailed(Failure),
+    StartFailed(Error),
     /// The program has exited, but some of its descendants are still running.
     OrphansRunning(ProgramExit),
     /// The program and all its descendants have exited.
@@ -119,9 +119,9 @@ impl Application {
         should_continue: impl Fn() -> bool,
         on_line: impl Fn(&str) + Send + 'static,
         on_end: impl FnOnce(ProgramExit) + Send + 'static,
-    ) -> Result<Application, Failure> {
+    ) -> Result<Application> {
         if let Some(directory) = launch.directory.as_deref().filter(|directory| !directory.is_dir()) {
-            return Err(Failure::new(
+            return Err(Error::new(
                 win32::ERROR_FILE_NOT_FOUND,
                 format!(
                     "the directory {} does not exist; correct the property CurrentDirectory, create it, or add a dependency on its disk",
@@ -155,7 +155,7 @@ impl Application {
         Ok(application)
     }
 
-    fn wait_for_start(&self, launch: &LaunchOptions, should_continue: impl Fn() -> bool) -> Result<(), Failure> {
+    fn wait_for_start(&self, launch: &LaunchOptions, should_continue: impl Fn() -> bool) -> Result {
         let deadline = Instant::now() + START_TIMEOUT;
         let mut phase = self.shared.phase();
         loop {
@@ -167,7 +167,7 @@ impl Application {
                 }
                 Phase::StartFailed(failure) => return Err(failure.clone()),
                 Phase::Ended(ProgramExit::GuardLost) => {
-                    return Err(Failure::new(
+                    return Err(Error::new(
                         win32::ERROR_PROCESS_ABORTED,
                         format!(
                             "the guard {} ended before it started the program; it must be an executable that understands `guard`",
@@ -179,13 +179,13 @@ impl Application {
             }
             let remaining = deadline.saturating_duration_since(Instant::now());
             if remaining.is_zero() {
-                return Err(Failure::new(
+                return Err(Error::new(
                     win32::ERROR_SEM_TIMEOUT,
                     format!("the guard did not start the program within {START_TIMEOUT:?}"),
                 ));
             }
             if !should_continue() {
-                return Err(Failure::stopped());
+                return Err(Error::cancelled());
             }
             let pause = remaining.min(START_POLL_INTERVAL);
             phase = self.shared.changed.wait_timeout(phase, pause).unwrap_or_else(PoisonError::into_inner).0;
@@ -370,7 +370,7 @@ fn unique_marker(launch: &LaunchOptions) -> String {
     format!("{}-{number} {}", std::process::id(), launch.pid_file.display())
 }
 
-fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child, Failure> {
+fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     // Spawn one guard at a time. Without pipe2, a child forked between creating a pipe and marking it close-on-exec
     // would keep the pipe open and hide this monitor's death from the guard.
     static SPAWN_LOCK: Mutex<()> = Mutex::new(());
@@ -396,22 +396,22 @@ fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child, Fa
         command.current_dir(directory);
     }
     command.spawn().map_err(|error| {
-        let failure = Failure::from(error);
-        Failure::new(
-            failure.code,
-            format!("the guard {} cannot be started: {}", launch.guard.display(), failure.message),
-        )
+        let failure = Error::from(error);
+        Error::new(failure.code, format!("the guard {} cannot be started: {}", launch.guard.display(), failure.message))
     })
 }
 
-fn start_failure(errno: i32, text: &str) -> Failure {
-    let code =
-        if errno == 0 { win32::ERROR_PROCESS_ABORTED } else { Failure::from(io::Error::from_raw_os_error(errno)).code };
-    Failure::new(code, text)
+fn start_failure(errno: i32, text: &str) -> Error {
+    let code = if errno == 0 {
+        win32::ERROR_PROCESS_ABORTED
+    } else {
+        Error::from(io::Error::from_raw_os_error(errno)).code.get()
+    };
+    Error::new(code, text)
 }
 
-fn spawn_reader(name: &str, work: impl FnOnce() + Send + 'static) -> Result<thread::JoinHandle<()>, Failure> {
-    thread::Builder::new().name(name.into()).stack_size(READER_STACK_BYTES).spawn(work).map_err(Failure::from)
+fn spawn_reader(name: &str, work: impl FnOnce() + Send + 'static) -> Result<thread::JoinHandle<()>> {
+    thread::Builder::new().name(name.into()).stack_size(READER_STACK_BYTES).spawn(work).map_err(Error::from)
 }
 
 /// Forwards each line, in pieces of at most [`MAX_LINE_BYTES`] bytes, until the last writer has closed the pipe.

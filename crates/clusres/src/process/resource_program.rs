@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
 use resapi::codes::win32;
-use resapi::{Failure, Progress};
+use resapi::{Error, Guard, Result, Worker};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity::{self, LeftOver};
 
@@ -24,24 +24,28 @@ const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(200);
 /// How long a killed program may take to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The program of one resource, running or not.
+/// Starts the program of one resource.
 pub(crate) struct Program {
     instance: Instance,
     /// What it is called in messages, such as `application`.
     noun: &'static str,
-    running: Mutex<Option<Running>>,
 }
 
-#[derive(Clone)]
+/// A started program. Dropping it or terminating the resource kills the program.
+pub struct RunningProgram {
+    running: Guard<Running>,
+    noun: &'static str,
+}
+
 struct Running {
-    application: Arc<Application>,
+    application: Application,
     /// Set before the program is ended on purpose, so that its end is not taken for a failure.
     is_stopping: Arc<AtomicBool>,
 }
 
 impl Program {
     pub(crate) fn new(instance: &Instance, noun: &'static str) -> Program {
-        Program { instance: instance.clone(), noun, running: Mutex::default() }
+        Program { instance: instance.clone(), noun }
     }
 
     /// The default options for starting a command of this resource.
@@ -65,9 +69,9 @@ impl Program {
     pub(crate) fn start(
         &self,
         launch: &LaunchOptions,
-        progress: &Progress,
-        with_context: impl FnOnce(Failure) -> Failure,
-    ) -> Result<(), Failure> {
+        cx: &Worker,
+        with_context: impl FnOnce(Error) -> Error,
+    ) -> Result<RunningProgram> {
         let noun = self.noun;
         if process_identity::kill_left_over(&launch.pid_file) == LeftOver::Killed {
             self.instance
@@ -77,24 +81,28 @@ impl Program {
         }
         self.check_devices(launch)?;
         let launch = &self.with_mount_dir(launch);
-        let running = self.spawn(launch, progress).map_err(with_context)?;
-        let application = Arc::clone(&running.application);
-        *self.running.lock().unwrap_or_else(PoisonError::into_inner) = Some(running);
-        if progress.is_stop_requested() {
-            // Terminate may have come before there was anything to kill.
-            self.kill();
-            return Err(Failure::stopped());
-        }
-        match application.wait(Duration::ZERO) {
-            Some(exit) => {
-                Err(Failure::new(win32::ERROR_PROCESS_ABORTED, format!("the {noun} {exit} right after its start")))
+        let running = self.spawn(launch, cx).map_err(with_context)?;
+        let log = cx.log();
+        let running = cx.guard(running, move |running| {
+            running.is_stopping.store(true, Ordering::SeqCst);
+            let was_running = running.application.is_running();
+            if !running.application.kill_and_wait(KILL_TIMEOUT) {
+                log.error(format_args!("the {noun} was killed but its process has not exited"));
+            } else if was_running {
+                log.warning(format_args!("the {noun} was killed"));
             }
-            None => Ok(()),
+            Ok(())
+        })?;
+        match running.application.wait(Duration::ZERO) {
+            Some(exit) => {
+                Err(Error::new(win32::ERROR_PROCESS_ABORTED, format!("the {noun} {exit} right after its start")))
+            }
+            None => Ok(RunningProgram { running, noun }),
         }
     }
 
     /// A device's own path exists on every node. Refuses it unless its disk is online here, and warns of it otherwise.
-    fn check_devices(&self, launch: &LaunchOptions) -> Result<(), Failure> {
+    fn check_devices(&self, launch: &LaunchOptions) -> Result {
         let mut texts = launch.command.clone();
         texts.extend(launch.directory.iter().map(|directory| directory.to_string_lossy().into_owned()));
         texts.extend(launch.environment.values().cloned());
@@ -122,7 +130,7 @@ impl Program {
         }
     }
 
-    fn spawn(&self, launch: &LaunchOptions, progress: &Progress) -> Result<Running, Failure> {
+    fn spawn(&self, launch: &LaunchOptions, cx: &Worker) -> Result<Running> {
         let is_stopping = Arc::new(AtomicBool::new(false));
         let (log, noun) = (self.instance.context.log(), self.noun);
         let notice = self.instance.context.failure_notice();
@@ -157,67 +165,44 @@ impl Program {
                 }
             }
         };
-        let application = Application::start(launch, || !progress.is_stop_requested(), on_line, on_end)?;
+        let application = Application::start(launch, || !cx.is_cancelled(), on_line, on_end)?;
         if let Some(group) = application.process_group() {
             self.instance.context.log().info(format_args!("the {noun} runs as process {group}"));
         }
-        Ok(Running { application: Arc::new(application), is_stopping })
+        Ok(Running { application, is_stopping })
     }
+}
 
+impl RunningProgram {
     /// For IsAlive.
     ///
     /// # Errors
     /// `ERROR_PROCESS_ABORTED` if the program is not running.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
-        match self.running() {
-            Some(running) if running.application.is_running() => Ok(()),
-            Some(_) | None => {
-                let text = format!("the process of the {} does not exist", self.noun);
-                Err(Failure::new(win32::ERROR_PROCESS_ABORTED, text))
-            }
+    pub(crate) fn check(&self) -> Result {
+        if self.running.application.is_running() {
+            return Ok(());
         }
+        Err(Error::new(win32::ERROR_PROCESS_ABORTED, format!("the process of the {} does not exist", self.noun)))
     }
 
     /// For Offline: SIGTERM, then SIGKILL after `timeout`.
     ///
     /// # Errors
     /// `ERROR_OPERATION_ABORTED` if the resource was terminated meanwhile.
-    pub(crate) fn stop(&self, timeout: Duration, progress: &Progress) -> Result<(), Failure> {
-        let Some(running) = self.running() else { return Ok(()) };
+    pub(crate) fn stop(self, timeout: Duration, cx: &Worker) -> Result {
+        let RunningProgram { running, noun } = self;
         running.is_stopping.store(true, Ordering::SeqCst);
         running.application.stop();
         let started = Instant::now();
         while started.elapsed() < timeout {
             if running.application.wait(CHECKPOINT_INTERVAL.min(timeout.saturating_sub(started.elapsed()))).is_some() {
-                self.running.lock().unwrap_or_else(PoisonError::into_inner).take();
+                running.dismiss();
                 return Ok(());
             }
-            if !progress.checkpoint() {
-                return Err(Failure::stopped());
-            }
+            cx.checkpoint()?;
         }
-        let (noun, timeout_ms) = (self.noun, timeout.as_millis());
-        self.instance
-            .context
-            .log()
-            .warning(format_args!("the {noun} did not end within {timeout_ms} ms of SIGTERM: it is killed"));
-        self.kill();
-        Ok(())
-    }
-
-    /// For Terminate.
-    pub(crate) fn kill(&self) {
-        let running = self.running.lock().unwrap_or_else(PoisonError::into_inner).take();
-        if let Some(running) = running {
-            running.is_stopping.store(true, Ordering::SeqCst);
-            if !running.application.kill_and_wait(KILL_TIMEOUT) {
-                let noun = self.noun;
-                self.instance.context.log().error(format_args!("the {noun} was killed but its process has not exited"));
-            }
-        }
-    }
-
-    fn running(&self) -> Option<Running> {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        let timeout_ms = timeout.as_millis();
+        cx.log().warning(format_args!("the {noun} did not end within {timeout_ms} ms of SIGTERM: it is killed"));
+        running.close()
     }
 }

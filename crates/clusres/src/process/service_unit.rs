@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 use crate::environment;
 use crate::process::command_line;
@@ -41,7 +41,7 @@ pub(crate) fn find_unit(shared_dir: &Path, name: &str) -> Option<PathBuf> {
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` with the invalid line.
-pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit, Failure> {
+pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
     let mut service = ServiceUnit::default();
     let mut is_service_section = false;
     for line in text.replace("\\\n", " ").lines().map(str::trim) {
@@ -55,7 +55,7 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit, Failure> {
         if !is_service_section {
             continue;
         }
-        let invalid = |reason: &str| Failure::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"));
+        let invalid = |reason: &str| Error::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"));
         let Some((key, value)) = line.split_once('=').map(|(key, value)| (key.trim(), value.trim())) else {
             return Err(invalid("a line is NAME=value"));
         };
@@ -73,7 +73,7 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit, Failure> {
     }
     if service.command.is_empty() {
         let text = "there is no `ExecStart=` under `[Service]`: it says which program the service is";
-        return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
+        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
     }
     Ok(service)
 }

@@ -4,8 +4,8 @@
 use std::sync::OnceLock;
 
 use cluster_api::reservation::Reservation;
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use serde::{Deserialize, Serialize};
 
 /// The code of the query to the service; no control code has this number. Its input is a [`ReservationRequest`] and its output
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub const ACCESS_RESERVATION: u32 = 0x010F_FFC1;
 
 /// Sends a query about the resource with this id to the Cluster service: a code and its input. Blocks.
-pub type ServiceQuery = Box<dyn Fn(&str, u32, Vec<u8>) -> Result<Vec<u8>, Failure> + Send + Sync>;
+pub type ServiceQuery = Box<dyn Fn(&str, u32, Vec<u8>) -> Result<Vec<u8>> + Send + Sync>;
 
 static SERVICE: OnceLock<ServiceQuery> = OnceLock::new();
 
@@ -40,10 +40,10 @@ pub fn connect(service: ServiceQuery) {
 }
 
 /// Has the service carry out a request for the resource with this id.
-pub(crate) fn access(resource: &str, request: &ReservationRequest) -> Result<Option<ReservationVersion>, Failure> {
+pub(crate) fn access(resource: &str, request: &ReservationRequest) -> Result<Option<ReservationVersion>> {
     let no_service =
-        || Failure::new(win32::ERROR_NOT_SUPPORTED, "a Cloud Witness needs a Cluster service; try it in a lab");
-    let malformed = |error: serde_json::Error| Failure::new(win32::ERROR_INVALID_DATA, error.to_string());
+        || Error::new(win32::ERROR_NOT_SUPPORTED, "a Cloud Witness needs a Cluster service; try it in a lab");
+    let malformed = |error: serde_json::Error| Error::new(win32::ERROR_INVALID_DATA, error.to_string());
     let service = SERVICE.get().ok_or_else(no_service)?;
     let output = service(resource, ACCESS_RESERVATION, serde_json::to_vec(request).map_err(malformed)?)?;
     serde_json::from_slice(&output).map_err(malformed)

@@ -13,8 +13,8 @@ use std::time::Duration;
 pub use cluster_api::device::CUT_FILE;
 use cluster_api::device::{LINK_FILE, UNREACHABLE};
 use cluster_api::link::LinkQuality;
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use wolfden_os::private_files;
 
 use crate::environment;
@@ -50,18 +50,18 @@ impl StoragePath {
     ///
     /// # Errors
     /// `ERROR_NOT_READY` while the path is cut.
-    pub fn check(&self) -> Result<(), Failure> {
+    pub fn check(&self) -> Result {
         if let Ok(text) = fs::read_to_string(self.marker.with_file_name(LINK_FILE)) {
             let link: LinkQuality = text
                 .parse()
-                .map_err(|_| Failure::new(win32::ERROR_NOT_READY, "the site of the device is out of reach"))?;
+                .map_err(|_| Error::new(win32::ERROR_NOT_READY, "the site of the device is out of reach"))?;
             std::thread::sleep(Duration::from_millis(link.draw_round_trip_ms(&mut wolfden_os::random::u64)));
         }
         if !self.is_cut() {
             return Ok(());
         }
         let text = format!("the storage path of this node is cut; remove {} to restore it", self.marker.display());
-        Err(Failure::new(win32::ERROR_NOT_READY, text))
+        Err(Error::new(win32::ERROR_NOT_READY, text))
     }
 
     /// Cuts or restores the path. Idempotent.
@@ -124,8 +124,8 @@ impl DiskSelector {
 /// # Errors
 /// `ERROR_FILE_NOT_FOUND` if nothing is set or no disk has the id, `ERROR_INVALID_PARAMETER` if the path escapes the
 /// shared directory, or a file system error.
-pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf, Failure> {
-    let not_found = |text: String| Failure::new(win32::ERROR_FILE_NOT_FOUND, text);
+pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf> {
+    let not_found = |text: String| Error::new(win32::ERROR_FILE_NOT_FOUND, text);
     let path = match selector {
         DiskSelector { path, .. } if !path.is_empty() => path.clone(),
         DiskSelector { signature: 0, id, .. } if id.is_empty() => {
@@ -138,12 +138,12 @@ pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf
     let relative = path.strip_prefix("disks/").unwrap_or(&path);
     shared_folder::open_disk(&environment::disks_dir(shared_dir), relative).map_err(|folder_error| match folder_error {
         FolderError::LeavesSharedDirectory => {
-            Failure::new(win32::ERROR_INVALID_PARAMETER, format!("{path}: {folder_error}"))
+            Error::new(win32::ERROR_INVALID_PARAMETER, format!("{path}: {folder_error}"))
         }
         FolderError::Io(error) => {
-            let failure = Failure::from(error);
+            let failure = Error::from(error);
             let text = format!("{path}: {}; connect the disk or correct DiskPath", failure.message);
-            Failure::new(failure.code, text)
+            Error::new(failure.code, text)
         }
     })
 }
@@ -153,12 +153,12 @@ pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf
 ///
 /// # Errors
 /// `ERROR_BAD_NETPATH` if the share is unusable, or a file system error.
-pub fn share_folder(shared_dir: &Path, share_path: &str, resource_id: &str) -> Result<PathBuf, Failure> {
+pub fn share_folder(shared_dir: &Path, share_path: &str, resource_id: &str) -> Result<PathBuf> {
     let folder = shared_folder::open(shared_dir, share_path).map_err(|error| {
         let text = format!(
             "the share {share_path} cannot be used: {error}; make it available or correct SharePath to a folder that all nodes see"
         );
-        Failure::new(win32::ERROR_BAD_NETPATH, text)
+        Error::new(win32::ERROR_BAD_NETPATH, text)
     })?;
     let folder = folder.join(environment::encode_file_name(resource_id));
     private_files::create_dir(&folder)?;
@@ -194,7 +194,7 @@ mod tests {
         assert_eq!(storage_path.check(), Ok(()));
         assert!(started.elapsed() >= Duration::from_millis(60));
         storage_path.set_link(None).expect("set");
-        assert_eq!(storage_path.check().map_err(|failure| failure.code), Err(win32::ERROR_NOT_READY));
+        assert_eq!(storage_path.check().map_err(|failure| failure.code.get()), Err(win32::ERROR_NOT_READY));
         storage_path.set_link(Some(LinkQuality::default())).expect("set");
         assert_eq!(storage_path.check(), Ok(()));
     }
@@ -206,7 +206,7 @@ mod tests {
             let text = |name| if name == "DiskPath" { path.to_owned() } else { String::new() };
             let selector =
                 DiskSelector::read(text, |name| if name == "Signature" { signatures.0 } else { signatures.1 });
-            let actual = disk_folder(shared.path(), &selector).map_err(|failure| failure.code);
+            let actual = disk_folder(shared.path(), &selector).map_err(|failure| failure.code.get());
             assert_eq!(actual, expected.map(|name| shared.path().join("disks").join(name)), "{path} {signatures:?}");
         };
         check("a", (1, 2), Ok("a"));

@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use cluster_api::Guid;
 use resapi::codes::{control, win32};
 use resapi::property_list::{build_values, syntax};
-use resapi::{Control, Failure, Value};
+use resapi::{Control, Error, Result, Value};
 
 use crate::environment;
 use crate::storage::device::{self, DiskSelector};
+use crate::storage::mounts::NodeMounts;
 
 /// The folder of a numbered disk is this word and its number.
 const NUMBERED_PREFIX: &str = "disk";
@@ -54,8 +55,8 @@ pub(crate) struct DiskInfo {
 
 impl DiskInfo {
     /// Handles one of `HANDLED_CODES`; any other code gets default processing.
-    pub(crate) fn control(&self, code: u32, input: &[u8]) -> Control {
-        match code {
+    pub(crate) fn control(&self, code: u32, input: &[u8]) -> Result<Control> {
+        Ok(match code {
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO => Control::Done(self.encode_info(false)),
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => Control::Done(self.encode_info(true)),
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_NUMBER_INFO => {
@@ -64,9 +65,9 @@ impl DiskInfo {
             control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS => {
                 Control::Done(Value::MultiSz(self.mount_points()).bytes())
             }
-            control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID => self.check_path(input),
+            control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID => self.check_path(input)?,
             _ => Control::Default,
-        }
+        })
     }
 
     fn encode_info(&self, is_extended: bool) -> Vec<u8> {
@@ -112,12 +113,12 @@ impl DiskInfo {
     }
 
     /// Handles STORAGE_IS_PATH_VALID: succeeds if the path exists on this disk.
-    fn check_path(&self, input: &[u8]) -> Control {
+    fn check_path(&self, input: &[u8]) -> Result<Control> {
         let Some(path) = decode_wide_string(input) else {
             return refuse(win32::ERROR_INVALID_DATA, "a path is text that ends with a NUL".into());
         };
         match self.resolve_path(&path) {
-            Some(file) if file.exists() => Control::done(),
+            Some(file) if file.exists() => Ok(Control::done()),
             Some(_) => refuse(win32::ERROR_FILE_NOT_FOUND, format!("{path} does not exist on this disk")),
             None => {
                 let text = format!("{path} is not on this disk, which is {}", self.mount_points().join(" or "));
@@ -149,6 +150,8 @@ pub struct Disk {
     /// What selects it as `Signature`.
     pub signature: u32,
     pub folder: PathBuf,
+    /// Its path on whichever node owns it.
+    pub volume: PathBuf,
     /// Of its file system; 0 if it is not known.
     pub total_bytes: u64,
     pub free_bytes: u64,
@@ -169,6 +172,7 @@ pub fn list_disks(shared_dir: &Path, used: &[PathBuf]) -> Vec<Disk> {
             id: id_for_name(&name),
             name,
             signature: default_signature(&folder),
+            volume: NodeMounts::volume(shared_dir, &folder),
             folder,
             total_bytes,
             free_bytes,
@@ -188,7 +192,7 @@ pub fn next_disk_number(shared_dir: &Path) -> u32 {
 ///
 /// # Errors
 /// File system errors.
-pub fn create_numbered_disk(shared_dir: &Path, number: u32) -> Result<String, Failure> {
+pub fn create_numbered_disk(shared_dir: &Path, number: u32) -> Result<String> {
     let selector = DiskSelector { path: format!("{NUMBERED_PREFIX}{number}"), ..DiskSelector::default() };
     device::disk_folder(shared_dir, &selector)?;
     Ok(selector.path)
@@ -261,8 +265,8 @@ pub fn free_disks(shared_dir: &Path, used: &[PathBuf], is_extended: bool) -> Vec
     build_values(&disks.flat_map(|disk| disk.info_values(is_extended)).collect::<Vec<_>>())
 }
 
-fn refuse(code: u32, text: String) -> Control {
-    Control::Refused(Failure::new(code, text))
+fn refuse(code: u32, text: String) -> Result<Control> {
+    Err(Error::new(code, text))
 }
 
 /// Encodes CLUS_PARTITION_INFO: flags, device name, label, serial number, maximum name length, file system flags and
@@ -327,7 +331,7 @@ mod tests {
     fn disk_info_starts_with_the_signature_and_has_win32_struct_sizes() {
         let shared = tempfile::tempdir().expect("temp dir");
         let check = |code: u32, expected: &[(u32, usize)]| {
-            let Control::Done(list) = test_disk(shared.path()).control(code, &[]) else {
+            let Ok(Control::Done(list)) = test_disk(shared.path()).control(code, &[]) else {
                 panic!("{code:#x} is answered")
             };
             let values = parse_values(&list).expect("a value list");
@@ -390,7 +394,7 @@ mod tests {
         let disk = test_disk(shared.path());
         let check = |path: &str, is_valid: bool| {
             let response = disk.control(control::CLUSCTL_RESOURCE_STORAGE_IS_PATH_VALID, &wide(path));
-            assert_eq!(response == Control::done(), is_valid, "{path}: {response:?}");
+            assert_eq!(response == Ok(Control::done()), is_valid, "{path}: {response:?}");
         };
         check("Q:\\", true);
         check("q:\\Bases", true);
@@ -400,6 +404,6 @@ mod tests {
         check("/mounts/n2/data/Bases", false);
         check("/tmp", false);
         let points = disk.control(control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &1u32.to_le_bytes());
-        assert_eq!(points, Control::Done([wide("Q:\\"), wide("/mounts/n1/data"), vec![0, 0]].concat()));
+        assert_eq!(points.unwrap(), Control::Done([wide("Q:\\"), wide("/mounts/n1/data"), vec![0, 0]].concat()));
     }
 }

@@ -9,8 +9,8 @@ use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 
 /// The folder in the node's run directory where the links are kept.
 const RUN_DRIVES: &str = "drives";
@@ -22,11 +22,11 @@ const PREFIX_DRIVES: &str = "wine/dosdevices";
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` for anything else, and for the reserved letters.
-pub(crate) fn parse_letter(text: &str) -> Result<Option<char>, Failure> {
+pub(crate) fn parse_letter(text: &str) -> Result<Option<char>> {
     let text = text.trim();
     let letter = (!text.is_empty()).then(|| cluster_api::built_in_values::drive_letter(text)).transpose();
     letter.map_err(|advice| {
-        Failure::new(win32::ERROR_INVALID_PARAMETER, format!("the property Drive is `{text}`; {advice}"))
+        Error::new(win32::ERROR_INVALID_PARAMETER, format!("the property Drive is `{text}`; {advice}"))
     })
 }
 

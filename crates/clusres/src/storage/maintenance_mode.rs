@@ -2,7 +2,7 @@
 
 use resapi::codes::win32;
 use resapi::sys::abi::{ClusterResourceOffline, ClusterResourceOnline};
-use resapi::{Context, Failure, Value};
+use resapi::{Context, Error, Result, Value};
 
 /// The private property that holds the mode.
 pub(crate) const PROPERTY: &str = "MaintenanceMode";
@@ -36,17 +36,17 @@ impl MaintenanceMode {
 
     /// Parses the input of SET_MAINTENANCE_MODE. Without the signature, what follows the first number is the caller's
     /// private data.
-    pub(crate) fn parse(input: &[u8]) -> Result<Self, Failure> {
+    pub(crate) fn parse(input: &[u8]) -> Result<Self> {
         const MALFORMED: &str = "send a CLUS_MAINTENANCE_MODE_INFO or a CLUS_MAINTENANCE_MODE_INFOEX";
         let numbers: Vec<u32> = input.as_chunks().0.iter().map(|bytes| u32::from_le_bytes(*bytes)).collect();
         match numbers[..] {
-            [] if input.is_empty() => Err(Failure::new(win32::RPC_X_BAD_STUB_DATA, MALFORMED)),
-            [] => Err(Failure::new(win32::ERROR_INVALID_PARAMETER, MALFORMED)),
+            [] if input.is_empty() => Err(Error::new(win32::RPC_X_BAD_STUB_DATA, MALFORMED)),
+            [] => Err(Error::new(win32::ERROR_INVALID_PARAMETER, MALFORMED)),
             [0, ..] => Ok(Self::Off),
             [_, kind, _, EXTENDED_SIGNATURE, ..] => {
                 Self::from_number(kind).filter(|mode| *mode != Self::Off).ok_or_else(|| {
                     let text = format!("there is no maintenance mode of type {kind}: choose 1 to 3");
-                    Failure::new(win32::ERROR_INVALID_PARAMETER, text)
+                    Error::new(win32::ERROR_INVALID_PARAMETER, text)
                 })
             }
             [_, ..] => Ok(Self::DisableIsAliveCheck),

@@ -11,8 +11,9 @@ use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Component, Path, PathBuf};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result, ResultExt};
+use wolfden_os::node_paths::{self, MOUNTS_DIR, NodePaths};
 use wolfden_os::private_files;
 use wolfden_os::searchable_dirs::{self, SEARCHABLE_MODE};
 
@@ -22,8 +23,6 @@ use crate::storage::open_files::{self, Scope};
 /// Environment variable: the folder with the mount points of this node. Monitors and all that they start have it.
 pub const MOUNT_DIR_VARIABLE: &str = "WOLFDEN_MOUNT_DIR";
 
-/// Below the shared directory: a folder of mount points for each node.
-const MOUNTS_DIR: &str = "mounts";
 /// What stands before the name of a node in the folder that keeps its links while its storage path is cut. No node's
 /// own folder begins with a dot.
 const CUT_PREFIX: &str = ".cut-";
@@ -49,16 +48,22 @@ impl NodeMounts {
     /// The value of [`MOUNT_DIR_VARIABLE`] on this node.
     #[must_use]
     pub fn folder(&self) -> PathBuf {
-        self.shared_dir.join(MOUNTS_DIR).join(&self.node)
+        self.paths().mount_dir()
+    }
+
+    fn paths(&self) -> NodePaths {
+        NodePaths::new(&self.shared_dir, &self.node)
+    }
+
+    /// The path of a device on whichever node has mounted it.
+    pub(crate) fn volume(shared_dir: &Path, device: &Path) -> PathBuf {
+        node_paths::volume(shared_dir, &mount_name(shared_dir, device))
     }
 
     /// The name of a device's mount point, which is the same on all nodes: its path with `-` for `/`, relative to the
     /// folder of all disks if it is there.
     pub(crate) fn name_of(&self, device: &Path) -> String {
-        let path = device.strip_prefix(environment::disks_dir(&self.shared_dir)).unwrap_or(device);
-        let parts = path.components().filter(|part| matches!(part, Component::Normal(_)));
-        let name = parts.map(|part| part.as_os_str().to_string_lossy()).collect::<Vec<_>>().join("-");
-        if name.is_empty() { "-".to_owned() } else { name }
+        mount_name(&self.shared_dir, device)
     }
 
     /// Where a device is mounted while it is online on this node.
@@ -71,28 +76,25 @@ impl NodeMounts {
     ///
     /// # Errors
     /// `ERROR_ALREADY_EXISTS` if another disk has the same mount point; file system errors.
-    pub(crate) fn mount(&self, device: &Path) -> Result<Vec<i32>, Failure> {
+    pub(crate) fn mount(&self, device: &Path) -> Result<Vec<i32>> {
         let (name, target) = (self.name_of(device), self.link_target(device));
         let former_owners = self.other_nodes().into_iter().filter(|node| node.has_link(&name, &target));
         let killed = former_owners.flat_map(|node| node.remove(&name, Scope::All)).collect();
         self.allow_other_accounts(device)?;
         let link = self.folder().join(&name);
-        match fs::read_link(&link) {
-            Ok(existing) if existing == target => {}
-            Ok(existing) => {
-                let text = format!(
-                    "the mount point {} is that of the disk {}; give one of the two another DiskPath",
-                    link.display(),
-                    existing.display()
-                );
-                return Err(Failure::new(win32::ERROR_ALREADY_EXISTS, text));
-            }
-            Err(_) => symlink(target, &link).map_err(|error| {
-                let failure = Failure::from(error);
-                let text = format!("the mount point {} cannot be made: {}", link.display(), failure.message);
-                Failure::new(failure.code, text)
-            })?,
+        if let Ok(existing) = fs::read_link(&link)
+            && existing != target
+        {
+            let text = format!(
+                "the mount point {} is that of the disk {}; give one of the two another DiskPath",
+                link.display(),
+                existing.display()
+            );
+            return Err(Error::new(win32::ERROR_ALREADY_EXISTS, text));
         }
+        self.paths()
+            .mount(&name, &target)
+            .context(format_args!("the mount point {} cannot be made", link.display()))?;
         Ok(killed)
     }
 
@@ -171,7 +173,7 @@ impl NodeMounts {
     ///
     /// # Errors
     /// `ERROR_NOT_READY` if that disk is not online on this node.
-    pub(crate) fn device_named_in(&self, text: &str) -> Result<Option<PathBuf>, Failure> {
+    pub(crate) fn device_named_in(&self, text: &str) -> Result<Option<PathBuf>> {
         let targets = links_in(&self.devices_dir()).into_iter().filter_map(|link| fs::read_link(link).ok());
         let devices = targets.map(|target| match target.strip_prefix(LINK_TO_SHARED_DIR) {
             Ok(path) => self.shared_dir.join(path),
@@ -186,7 +188,7 @@ impl NodeMounts {
                     "the disk {} is not online on this node; add a dependency on that Physical Disk",
                     device.display()
                 );
-                Err(Failure::new(win32::ERROR_NOT_READY, text))
+                Err(Error::new(win32::ERROR_NOT_READY, text))
             }
             found => Ok(found),
         }
@@ -196,7 +198,7 @@ impl NodeMounts {
     ///
     /// # Errors
     /// As [`NodeMounts::device_named_in`].
-    pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
+    pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf> {
         let path: PathBuf = path.components().collect();
         let device = self.device_named_in(&path.to_string_lossy())?;
         let mounted = device.and_then(|device| {
@@ -268,6 +270,13 @@ fn links_in(folder: &Path) -> Vec<PathBuf> {
     entries.map(|entry| entry.path()).filter(|path| path.is_symlink()).collect()
 }
 
+fn mount_name(shared_dir: &Path, device: &Path) -> String {
+    let path = device.strip_prefix(environment::disks_dir(shared_dir)).unwrap_or(device);
+    let parts = path.components().filter(|part| matches!(part, Component::Normal(_)));
+    let name = parts.map(|part| part.as_os_str().to_string_lossy()).collect::<Vec<_>>().join("-");
+    if name.is_empty() { "-".to_owned() } else { name }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -327,7 +336,10 @@ mod tests {
         let mounted = owner.folder().join("files/docs");
         assert_eq!(owner.resolve(&disk.join("docs")), Ok(mounted.clone()));
         assert_eq!(owner.resolve(&mounted), Ok(mounted));
-        assert_eq!(other.resolve(&disk.join("docs")).map_err(|failure| failure.code), Err(win32::ERROR_NOT_READY));
+        assert_eq!(
+            other.resolve(&disk.join("docs")).map_err(|failure| failure.code.get()),
+            Err(win32::ERROR_NOT_READY)
+        );
         assert_eq!(other.resolve(shared.path()), Ok(shared.path().to_owned()));
         owner.unregister_device("disk");
         assert_eq!(other.resolve(&disk), Ok(disk));

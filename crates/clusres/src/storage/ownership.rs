@@ -13,8 +13,8 @@ use std::thread;
 use std::time::Duration;
 
 use cluster_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged};
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use wolfden_os::lab_clock::Instant;
 
 use crate::storage::reservation_store::ReservationStore;
@@ -103,7 +103,7 @@ impl Ownership {
         timing: ArbitrationTiming,
         on_lost: OnLost,
         should_continue: impl FnMut() -> bool,
-    ) -> Result<(), Failure> {
+    ) -> Result {
         let _lock = self.acquiring.lock().unwrap_or_else(PoisonError::into_inner);
         let started_ms = self.shared.now_ms();
         let releases = {
@@ -135,7 +135,7 @@ impl Ownership {
         on_lost: OnLost,
         releases: u64,
         mut should_continue: impl FnMut() -> bool,
-    ) -> Result<(), Failure> {
+    ) -> Result {
         let mut challenge = Challenge::new(self.shared.contender.clone(), timing);
         let mut races = 0;
         let mut is_watching = false;
@@ -158,7 +158,7 @@ impl Ownership {
                     }
                     races += 1;
                     if races > MAX_WRITE_ATTEMPTS {
-                        return Err(Failure::new(
+                        return Err(Error::new(
                             win32::ERROR_BUSY,
                             "the reservation keeps changing; too many nodes are arbitrating for it",
                         ));
@@ -178,14 +178,14 @@ impl Ownership {
                     self.shared.sleep_unless_released(releases, ms);
                 }
                 ChallengeStep::Refused(holder) => {
-                    return Err(Failure::new(
+                    return Err(Error::new(
                         win32::ERROR_QUORUM_OWNER_ALIVE,
                         format!("node {} holds it and defends it; take it offline there first", holder.node),
                     ));
                 }
             }
             if self.shared.state().releases != releases || !should_continue() {
-                return Err(Failure::new(
+                return Err(Error::new(
                     win32::ERROR_OPERATION_ABORTED,
                     "arbitration was aborted because the resource is stopping",
                 ));
@@ -193,13 +193,7 @@ impl Ownership {
         }
     }
 
-    fn begin_tenure(
-        &self,
-        store: &ReservationStore,
-        defence: DefenceTimer,
-        on_lost: OnLost,
-        releases: u64,
-    ) -> Result<(), Failure> {
+    fn begin_tenure(&self, store: &ReservationStore, defence: DefenceTimer, on_lost: OnLost, releases: u64) -> Result {
         let tenure_id = {
             let mut state = self.shared.state();
             state.tenure_count += 1;
@@ -217,13 +211,13 @@ impl Ownership {
             }
             Err(error) => {
                 let _ = self.release();
-                return Err(Failure::from(error));
+                return Err(Error::from(error));
             }
         }
         if self.shared.state().releases != releases {
             // `release` was called while the record was being written, so release what was just won.
             self.release()?;
-            return Err(Failure::new(
+            return Err(Error::new(
                 win32::ERROR_OPERATION_ABORTED,
                 "arbitration was aborted because the resource is stopping",
             ));
@@ -254,17 +248,17 @@ impl Ownership {
     /// # Errors
     /// `ERROR_QUORUM_OWNER_ALIVE` with the name of the current holder, `ERROR_INVALID_STATE` when there is none, file
     /// system errors.
-    pub(crate) fn check(&self, store: &ReservationStore) -> Result<(), Failure> {
+    pub(crate) fn check(&self, store: &ReservationStore) -> Result {
         let record = store.read()?.record;
         if record.is_held_by(&self.shared.contender) {
             return Ok(());
         }
         match record.holder {
-            Some(holder) => Err(Failure::new(
+            Some(holder) => Err(Error::new(
                 win32::ERROR_QUORUM_OWNER_ALIVE,
                 format!("node {} holds the reservation now", holder.node),
             )),
-            None => Err(Failure::new(
+            None => Err(Error::new(
                 win32::ERROR_INVALID_STATE,
                 "nobody holds the reservation; bring the resource online again",
             )),
@@ -275,7 +269,7 @@ impl Ownership {
     ///
     /// # Errors
     /// File system errors; the reservation then stays on the disk, undefended.
-    pub(crate) fn release(&self) -> Result<(), Failure> {
+    pub(crate) fn release(&self) -> Result {
         let tenure = {
             let mut state = self.shared.state();
             state.releases += 1;
@@ -294,7 +288,7 @@ impl Ownership {
                 return Ok(());
             }
         }
-        Err(Failure::new(win32::ERROR_BUSY, "the reservation keeps changing; this node no longer defends it"))
+        Err(Error::new(win32::ERROR_BUSY, "the reservation keeps changing; this node no longer defends it"))
     }
 }
 
@@ -331,7 +325,7 @@ enum DefenceResult {
     Defended,
     TenureEnded,
     Lost(String),
-    Failed(Failure),
+    Failed(Error),
 }
 
 impl Shared {
@@ -455,7 +449,7 @@ impl Shared {
                 Err(failure) => return DefenceResult::Failed(failure),
             }
         }
-        DefenceResult::Failed(Failure::new(win32::ERROR_BUSY, "the reservation keeps changing"))
+        DefenceResult::Failed(Error::new(win32::ERROR_BUSY, "the reservation keeps changing"))
     }
 
     fn report_loss(&self, tenure_id: u64, text: &str) {

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
-use resapi::{Context, Failure, FailureNotice, Log, Progress, QuorumLost};
+use resapi::{Context, Error, FailureNotice, Log, QuorumLost, Result, Worker};
 
 use crate::storage::ownership::{OnLost, Ownership};
 use crate::storage::reservation_store::ReservationStore;
@@ -73,26 +73,14 @@ impl QuorumDevice {
     /// # Errors
     /// `ERROR_RESOURCE_NOT_AVAILABLE` if another node owns it (reference 01.3), `ERROR_OPERATION_ABORTED` if stopped,
     /// file system errors.
-    pub(crate) fn online(
-        &self,
-        context: &Context,
-        store: &ReservationStore,
-        timing: ArbitrationTiming,
-        progress: &Progress,
-    ) -> Result<(), Failure> {
-        self.update_listeners(|listeners| listeners.resource = Some(context.failure_notice()));
-        self.ownership.acquire(store, timing, self.on_lost(), || progress.checkpoint()).map_err(
-            |failure| match failure.code {
-                win32::ERROR_QUORUM_OWNER_ALIVE => Failure::new(win32::ERROR_RESOURCE_NOT_AVAILABLE, failure.message),
+    pub(crate) fn online(&self, store: &ReservationStore, timing: ArbitrationTiming, cx: &Worker) -> Result {
+        self.update_listeners(|listeners| listeners.resource = Some(cx.failure_notice()));
+        self.ownership.acquire(store, timing, self.on_lost(), || cx.checkpoint().is_ok()).map_err(|failure| {
+            match failure.code.get() {
+                win32::ERROR_QUORUM_OWNER_ALIVE => Error::new(win32::ERROR_RESOURCE_NOT_AVAILABLE, failure.message),
                 _ => failure,
-            },
-        )?;
-        if progress.is_stop_requested() {
-            // Terminate may have come before there was anything to release.
-            self.release_or_warn();
-            return Err(Failure::stopped());
-        }
-        Ok(())
+            }
+        })
     }
 
     /// For Arbitrate: acquires ownership, and keeps `lost` to report a later loss.
@@ -100,12 +88,7 @@ impl QuorumDevice {
     /// # Errors
     /// `ERROR_QUORUM_OWNER_ALIVE` if the holder is alive, `ERROR_OPERATION_ABORTED` if terminated meanwhile, file
     /// system errors.
-    pub(crate) fn arbitrate(
-        &self,
-        store: &ReservationStore,
-        timing: ArbitrationTiming,
-        lost: QuorumLost,
-    ) -> Result<(), Failure> {
+    pub(crate) fn arbitrate(&self, store: &ReservationStore, timing: ArbitrationTiming, lost: QuorumLost) -> Result {
         self.update_listeners(|listeners| listeners.service = Some(lost));
         self.ownership.acquire(store, timing, self.on_lost(), || true)
     }
@@ -114,10 +97,10 @@ impl QuorumDevice {
     ///
     /// # Errors
     /// `ERROR_QUORUM_OWNER_ALIVE` or `ERROR_INVALID_STATE` when it is not.
-    pub(crate) fn check(&self, store: &ReservationStore) -> Result<(), Failure> {
+    pub(crate) fn check(&self, store: &ReservationStore) -> Result {
         // A late defence, as after a breakpoint, is no loss as long as the record still names this node.
         if !self.ownership.is_defending() {
-            return Err(Failure::new(win32::ERROR_INVALID_STATE, "the reservation is not held by this node"));
+            return Err(Error::new(win32::ERROR_INVALID_STATE, "the reservation is not held by this node"));
         }
         self.ownership.check(store)
     }
@@ -126,7 +109,7 @@ impl QuorumDevice {
     ///
     /// # Errors
     /// File system errors.
-    pub(crate) fn release(&self) -> Result<(), Failure> {
+    pub(crate) fn release(&self) -> Result {
         self.update_listeners(|listeners| *listeners = Listeners::default());
         self.ownership.release()
     }

@@ -13,8 +13,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use cluster_api::reservation::Reservation;
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use wolfden_os::atomic_files;
 
 use crate::storage::cloud_reservation::{self, ReservationRequest, ReservationVersion};
@@ -68,7 +68,7 @@ impl ReservationStore {
         self.cloud_witness.is_some() || self.folder.parent().is_some_and(Path::is_dir)
     }
 
-    fn check_storage_path(&self) -> Result<(), Failure> {
+    fn check_storage_path(&self) -> Result {
         self.storage.as_ref().map_or(Ok(()), StoragePath::check)
     }
 
@@ -77,7 +77,7 @@ impl ReservationStore {
     /// # Errors
     /// File system errors, `ERROR_INVALID_DATA` when the record is corrupt, `ERROR_NOT_READY` while the storage path is
     /// cut.
-    pub(crate) fn read(&self) -> Result<VersionedRecord, Failure> {
+    pub(crate) fn read(&self) -> Result<VersionedRecord> {
         self.check_storage_path()?;
         if let Some(resource) = &self.cloud_witness {
             let version = cloud_reservation::access(resource, &ReservationRequest::Read)?.unwrap_or_default();
@@ -90,20 +90,20 @@ impl ReservationStore {
             match self.read_version(serial) {
                 Ok(record) => return Ok(VersionedRecord { serial, record }),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(error) => return Err(Failure::from(error)),
+                Err(error) => return Err(Error::from(error)),
             }
         }
-        Err(Failure::from(io::Error::other(format!("{} changes faster than it can be read", self.folder.display()))))
+        Err(Error::from(io::Error::other(format!("{} changes faster than it can be read", self.folder.display()))))
     }
 
     /// Writes `record` as the successor of version `serial`. `false`: somebody else has written since; read again.
     ///
     /// # Errors
     /// File system errors, and `ERROR_NOT_READY` while the storage path is cut or the disk is away.
-    pub(crate) fn write(&self, serial: u64, record: &Reservation) -> Result<bool, Failure> {
+    pub(crate) fn write(&self, serial: u64, record: &Reservation) -> Result<bool> {
         self.check_storage_path()?;
         if !self.is_disk_present() {
-            return Err(Failure::new(win32::ERROR_NOT_READY, "the disk is not there"));
+            return Err(Error::new(win32::ERROR_NOT_READY, "the disk is not there"));
         }
         let next = serial.saturating_add(1);
         if let Some(resource) = &self.cloud_witness {

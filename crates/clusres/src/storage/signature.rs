@@ -10,7 +10,7 @@ use std::path::Path;
 
 use cluster_api::registry::DEVICE_SIGNATURE;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Value};
+use resapi::{Context, Error, Result, Value};
 use wolfden_os::atomic_files;
 
 use crate::resource_instance::Instance;
@@ -24,7 +24,7 @@ const MAX_BYTES: u64 = 64;
 ///
 /// # Errors
 /// File system errors.
-pub(crate) fn read(disk: &Path) -> Result<Option<String>, Failure> {
+pub(crate) fn read(disk: &Path) -> Result<Option<String>> {
     let mut bytes = Vec::new();
     match File::open(disk.join(FILE)).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut bytes)) {
         Ok(_) => Ok(Some(bytes.trim_ascii().escape_ascii().to_string())),
@@ -37,7 +37,7 @@ pub(crate) fn read(disk: &Path) -> Result<Option<String>, Failure> {
 ///
 /// # Errors
 /// File system errors.
-pub(crate) fn read_or_create(disk: &Path) -> Result<String, Failure> {
+pub(crate) fn read_or_create(disk: &Path) -> Result<String> {
     if let Some(signature) = read(disk)? {
         return Ok(signature);
     }
@@ -50,8 +50,9 @@ pub(crate) fn read_or_create(disk: &Path) -> Result<String, Failure> {
 ///
 /// # Errors
 /// `ERROR_FILE_NOT_FOUND` with advice; those of the registry.
-pub(crate) fn check(instance: &Instance, disk: &Path, found: Option<&str>) -> Result<(), Failure> {
-    let Some(expected) = recorded(&instance.context)?.filter(|expected| Some(expected.as_str()) != found) else {
+pub(crate) fn check(instance: &Instance, location: &str, disk: &Path, found: Option<&str>) -> Result {
+    let Some(expected) = recorded(&instance.context, location)?.filter(|expected| Some(expected.as_str()) != found)
+    else {
         return Ok(());
     };
     let found = found.map_or("no signature".to_owned(), |found| format!("the signature {found}"));
@@ -64,17 +65,17 @@ pub(crate) fn check(instance: &Instance, disk: &Path, found: Option<&str>) -> Re
         disk.display(),
         instance.id
     );
-    Err(Failure::new(win32::ERROR_FILE_NOT_FOUND, text))
+    Err(Error::new(win32::ERROR_FILE_NOT_FOUND, text))
 }
 
 /// Makes the disk with this signature the resource's own.
 ///
 /// # Errors
 /// Those of the registry.
-pub(crate) fn record(context: &Context, signature: &str) -> Result<(), Failure> {
-    let former = recorded(context)?;
+pub(crate) fn record(context: &Context, location: &str, signature: &str) -> Result {
+    let former = recorded(context, location)?;
     let Some(key) = context.resource_key().filter(|_| former.as_deref() != Some(signature)) else { return Ok(()) };
-    key.set_value(DEVICE_SIGNATURE, &Value::MultiSz(vec![signature.to_owned(), location(context)]))?;
+    key.set_value(DEVICE_SIGNATURE, &Value::MultiSz(vec![signature.to_owned(), location.to_owned()]))?;
     if let Some(former) = former {
         context.log().warning(format_args!("the disk was replaced: its signature is {signature}, and was {former}"));
     }
@@ -82,23 +83,11 @@ pub(crate) fn record(context: &Context, signature: &str) -> Result<(), Failure> 
 }
 
 /// The signature that the resource knows. It knows none once an administrator has pointed it to another disk.
-fn recorded(context: &Context) -> Result<Option<String>, Failure> {
+fn recorded(context: &Context, location: &str) -> Result<Option<String>> {
     let Some(key) = context.resource_key() else { return Ok(None) };
     let Some(Value::MultiSz(parts)) = key.value(DEVICE_SIGNATURE)? else { return Ok(None) };
     Ok(match &parts[..] {
-        [signature, place] if *place == location(context) => Some(signature.clone()),
+        [signature, place] if *place == location => Some(signature.clone()),
         _ => None,
     })
-}
-
-/// The properties that select the disk, as text.
-fn location(context: &Context) -> String {
-    let properties = context.properties();
-    match properties.text("DiskPath") {
-        path if path.is_empty() => {
-            let (signature, disk_signature) = (properties.number("Signature"), properties.number("DiskSignature"));
-            format!("{signature}/{disk_signature}{}", properties.text("DiskIdGuid"))
-        }
-        path => path,
-    }
 }

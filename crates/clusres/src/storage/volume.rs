@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use resapi::Failure;
 use resapi::codes::win32;
+use resapi::{Error, Result};
 use wolfden_os::{private_files, searchable_dirs};
 
 use crate::resource_instance::Instance;
@@ -40,15 +40,10 @@ impl Volume {
     ///
     /// # Errors
     /// `ERROR_NOT_READY` if `is_owner` says no; those of [`NodeMounts::mount`](super::mounts::NodeMounts::mount).
-    pub(crate) fn mount(
-        &self,
-        device: &Path,
-        letter: Option<char>,
-        is_owner: impl FnOnce() -> bool,
-    ) -> Result<(), Failure> {
+    pub(crate) fn mount(&self, device: &Path, letter: Option<char>, is_owner: impl FnOnce() -> bool) -> Result {
         let mut mounted = self.lock();
         if !is_owner() {
-            return Err(Failure::new(win32::ERROR_NOT_READY, "the disk was lost before it could be mounted"));
+            return Err(Error::new(win32::ERROR_NOT_READY, "the disk was lost before it could be mounted"));
         }
         let Instance { context, env, .. } = &self.instance;
         let (mounts, log) = (env.mounts(), context.log());
@@ -104,12 +99,12 @@ impl Volume {
     ///
     /// # Errors
     /// `ERROR_PATH_NOT_FOUND` if somebody has removed the mount point.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result {
         let path: Option<PathBuf> =
             self.lock().as_ref().map(|mounted| self.instance.env.mounts().folder().join(&mounted.name));
         match path {
             Some(path) if !(path.is_symlink() && path.is_dir()) => {
-                Err(Failure::new(win32::ERROR_PATH_NOT_FOUND, format!("the mount point {} is gone", path.display())))
+                Err(Error::new(win32::ERROR_PATH_NOT_FOUND, format!("the mount point {} is gone", path.display())))
             }
             Some(_) | None => Ok(()),
         }

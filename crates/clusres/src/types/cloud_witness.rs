@@ -4,7 +4,7 @@
 use cluster_api::codes::events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE as EVENT_UNREACHABLE;
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceType};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
 
 use crate::resource_instance::Instance;
 use crate::storage::quorum_device::QuorumDevice;
@@ -16,48 +16,60 @@ pub struct CloudWitness {
     device: QuorumDevice,
 }
 
-impl ResourceType for CloudWitness {
-    const NAME: &'static str = CloudWitness::TYPE_NAME;
-    const QUORUM_CAPABLE: bool = true;
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("AccountName").required(),
-        Property::text("EndPointInfo").required(),
-        // Always empty, and declared so that nobody stores a credential where every reader sees it.
-        Property::text("PrimaryKey").read_only(),
-        Property::text("PrimaryToken").read_only(),
-        // Wolfden extension, as of the File Share Witness.
-        Property::number("ArbitrationDelayMs", 6_000).range(1, CloudWitness::MAX_DELAY_MS),
-    ];
+/// The private properties.
+#[derive(Properties)]
+pub struct Settings {
+    _account_name: String,
+    _end_point_info: String,
+    // Always empty, and declared so that nobody stores a credential where every reader sees it.
+    #[property(read_only)]
+    _primary_key: String,
+    #[property(read_only)]
+    _primary_token: String,
+    // Wolfden extension, as of the File Share Witness.
+    #[property(default = 6_000, range = 1..=CloudWitness::MAX_DELAY_MS)]
+    arbitration_delay_ms: u32,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+impl ResourceType for CloudWitness {
+    const NAME: &str = CloudWitness::TYPE_NAME;
+    const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let device = QuorumDevice::new(&instance.env.node, &instance.context, "the cloud witness was lost");
         Ok(CloudWitness { instance, device })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.device.online(&self.instance.context, &self.store(), self.timing(), progress).map_err(with_event)
+    fn online(&self, settings: Settings, cx: &Worker) -> Result {
+        self.device
+            .online(&self.store(), ArbitrationTiming::share(settings.arbitration_delay_ms.into()), cx)
+            .map_err(with_event)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         self.device.check(&self.store()).map_err(with_event)
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         // Storage that is gone for good must not keep its resource from being taken offline and deleted.
         self.device.release_or_warn();
         Ok(())
     }
 
-    fn terminate(&self) {
+    fn terminate(&self, _: &Context) {
         self.device.release_or_warn();
     }
 
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
-        self.device.arbitrate(&self.store(), self.timing(), lost).map_err(with_event)
+    fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
+        self.device
+            .arbitrate(&self.store(), ArbitrationTiming::share(settings.arbitration_delay_ms.into()), lost)
+            .map_err(with_event)
     }
 
-    fn release(&self) -> Result<(), Failure> {
+    fn release(&self, _: &Context) -> Result {
         self.device.release()
     }
 }
@@ -71,18 +83,14 @@ impl CloudWitness {
     fn store(&self) -> ReservationStore {
         ReservationStore::in_cloud(&self.instance.id)
     }
-
-    fn timing(&self) -> ArbitrationTiming {
-        ArbitrationTiming::share(self.instance.context.properties().number("ArbitrationDelayMs").into())
-    }
 }
 
 /// Names the event that Windows logs when it cannot reach the storage.
-fn with_event(failure: Failure) -> Failure {
+fn with_event(failure: Error) -> Error {
     if failure.code != win32::ERROR_NOT_READY {
         return failure;
     }
-    Failure::new(
+    Error::new(
         failure.code,
         format!("the cloud witness cannot be reached (event {EVENT_UNREACHABLE}): {}", failure.message),
     )

@@ -10,11 +10,11 @@
 use std::sync::{Mutex, PoisonError};
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Error, Properties, ResourceType, Result, Worker};
 
 use crate::claim_files::{self, Claim, ClaimPath};
 use crate::environment;
-use crate::network::published_name::PublishedName;
+use crate::network::published_name::{NameSettings, PublishedName};
 use crate::resource_instance::Instance;
 
 /// The extension of a node's presence record.
@@ -22,7 +22,7 @@ const EXTENSION: &str = "node";
 
 /// A Distributed Network Name resource.
 pub struct DistributedNetworkName {
-    name: PublishedName,
+    instance: Instance,
     /// The claim that shows this node to be up.
     presence: Mutex<Option<Claim>>,
 }
@@ -30,64 +30,74 @@ pub struct DistributedNetworkName {
 /// The name and address of a node that is up.
 type Member = (String, String);
 
-impl ResourceType for DistributedNetworkName {
-    const NAME: &'static str = "Distributed Network Name";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Name").required(),
-        Property::text("DnsName"),
-        Property::text("Aliases"),
-        Property::number("HostRecordTTL", 1200),
-        Property::number("RegisterAllProvidersIP", 0).range(0, 1),
-        Property::text("ExcludeNetworks"),
-        Property::list("InUseNetworks").read_only(),
-        Property::text("CreatingDC").read_only(),
-        Property::text("DnsSuffix").read_only(),
-        Property::text("ObjectGUID").read_only(),
-        Property::bytes("LastDNSUpdateTime").read_only(),
-        Property::bytes("ResourceData").read_only(),
-        Property::number("StatusDNS", u32::MAX).read_only(),
-        Property::number("StatusKerberos", u32::MAX).read_only(),
-        // Wolfden extension: NODE=address, for nodes whose address is not that of their Cluster service.
-        Property::list("NodeAddresses"),
-    ];
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<DistributedNetworkName>)]
+pub struct Settings {
+    name: String,
+    dns_name: Option<String>,
+    #[property(default = "")]
+    aliases: String,
+    #[property(name = "HostRecordTTL", default = 1200)]
+    host_record_ttl: u32,
+    #[property(name = "RegisterAllProvidersIP", default = false)]
+    _register_all_providers_ip: bool,
+    _exclude_networks: Option<String>,
+    #[property(read_only)]
+    _in_use_networks: Vec<String>,
+    #[property(name = "CreatingDC", read_only)]
+    _creating_dc: String,
+    #[property(read_only)]
+    _dns_suffix: String,
+    #[property(name = "ObjectGUID", read_only)]
+    _object_guid: String,
+    #[property(name = "LastDNSUpdateTime", read_only)]
+    _last_dns_update_time: Vec<u8>,
+    #[property(read_only)]
+    _resource_data: Vec<u8>,
+    #[property(name = "StatusDNS", default = u32::MAX, read_only)]
+    _status_dns: u32,
+    #[property(default = u32::MAX, read_only)]
+    _status_kerberos: u32,
+    // Wolfden extension: NODE=address, for nodes whose address is not that of their Cluster service.
+    _node_addresses: Vec<String>,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let name = PublishedName::new(Instance::open(context)?);
-        let resource = DistributedNetworkName { name, presence: Mutex::default() };
+impl ResourceType for DistributedNetworkName {
+    const NAME: &str = "Distributed Network Name";
+    type Properties = Settings;
+    type Running = PublishedName;
+
+    fn open(cx: &Context) -> Result<Self> {
+        let resource = DistributedNetworkName { instance: Instance::open(cx)?, presence: Mutex::default() };
         resource.claim_presence()?;
         Ok(resource)
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.name.publish(self.addresses()?, &["StatusDNS"], progress)
+    fn online(&self, settings: Settings, _: &Worker) -> Result<PublishedName> {
+        let Settings { name, dns_name, aliases, host_record_ttl, .. } = settings;
+        let settings = NameSettings { name, dns_name, aliases, host_record_ttl };
+        PublishedName::publish(&self.instance, settings, self.addresses()?, &[Settings::STATUS_DNS])
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.name.check(self.addresses()?)
+    fn looks_alive(&self, name: &mut PublishedName, cx: &Context) -> bool {
+        self.is_alive(name, cx).is_ok()
     }
 
-    fn looks_alive(&self) -> bool {
-        self.is_alive().is_ok()
+    fn is_alive(&self, name: &mut PublishedName, cx: &Context) -> Result {
+        name.check(self.addresses()?, cx)
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.name.withdraw();
+    fn offline(&self, name: PublishedName, _: &Worker) -> Result {
+        drop(name);
         Ok(())
-    }
-
-    fn terminate(&self) {
-        self.name.withdraw();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
     }
 }
 
 impl DistributedNetworkName {
     /// Takes this node's presence claim, unless it is held already.
-    fn claim_presence(&self) -> Result<(), Failure> {
-        let Instance { env, .. } = &self.name.instance;
+    fn claim_presence(&self) -> Result {
+        let Instance { env, .. } = &self.instance;
         let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
         if presence.as_ref().is_some_and(Claim::is_intact) {
             return Ok(());
@@ -100,18 +110,18 @@ impl DistributedNetworkName {
     }
 
     fn claim_path(&self, node: &str) -> ClaimPath {
-        let Instance { env, .. } = &self.name.instance;
+        let Instance { env, .. } = &self.instance;
         ClaimPath {
-            folder: env.names_dir().join(environment::encode_file_name(self.name.instance.file_key())),
+            folder: env.names_dir().join(environment::encode_file_name(self.instance.file_key())),
             stem: environment::encode_file_name(node),
             extension: EXTENSION,
         }
     }
 
     /// The addresses of the nodes that are up, without duplicates.
-    fn addresses(&self) -> Result<Vec<String>, Failure> {
+    fn addresses(&self) -> Result<Vec<String>> {
         self.claim_presence()?;
-        let overrides = self.name.instance.context.properties().list("NodeAddresses");
+        let overrides = self.instance.context.property(Settings::NODE_ADDRESSES)?;
         let overrides: Vec<(&str, &str)> = overrides.iter().filter_map(|line| line.split_once('=')).collect();
         let members: Vec<Member> = claim_files::live_records(&self.claim_path("").folder, EXTENSION)?;
         let mut addresses = Vec::new();
@@ -122,7 +132,7 @@ impl DistributedNetworkName {
                 let text = format!(
                     "`{address}` is not a valid address for node {node}; correct NodeAddresses: NODE=127.0.9.1"
                 );
-                return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
+                return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
             }
             if !addresses.contains(&address) {
                 addresses.push(address);

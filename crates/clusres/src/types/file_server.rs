@@ -6,18 +6,18 @@
 
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+
+use std::time::{Duration, Instant};
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, Required, ResourceType, providers};
+use resapi::{Context, Error, Guard, Properties, Required, ResourceType, Result, ResultExt, Worker, providers};
 use serde::{Deserialize, Serialize};
 
-use crate::claim_files::{self, Claim, ClaimPath};
+use crate::claim_files::{self, Claim, ClaimPath, HeldClaim};
 use crate::environment;
 use crate::network::claim_records::{self, NameRecord};
 use crate::network::samba::{self, Samba};
-use crate::process::resource_program::Program;
+use crate::process::resource_program::{Program, RunningProgram};
 use crate::resource_instance::Instance;
 
 /// The standard SMB port. Binding it needs privileges, on most systems root.
@@ -26,6 +26,7 @@ const SMB_PORT: u16 = 445;
 const UNPRIVILEGED_PORT: u16 = 4450;
 /// Interval of polling a starting server.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const START_TIMEOUT: Duration = Duration::from_secs(180);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between SIGTERM and SIGKILL in Offline.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -35,7 +36,15 @@ pub struct FileServer {
     instance: Instance,
     program: Program,
     samba: Samba,
-    claim: Mutex<Option<(Claim, FileServerRecord)>>,
+}
+
+/// A file server that is online. The fields are dropped in this order.
+pub struct Server {
+    /// `None` if Samba is not installed.
+    program: Option<RunningProgram>,
+    endpoint: SocketAddr,
+    _claim: HeldClaim,
+    _files: Guard<Samba>,
 }
 
 /// The claim record of a file server that is online on this node.
@@ -52,99 +61,89 @@ pub(crate) struct FileServerRecord {
     resource_id: String,
 }
 
-impl ResourceType for FileServer {
-    const NAME: &'static str = "File Server";
-    const REQUIRED_DEPENDENCIES: &'static [Required] = &[Required::Type("Network Name")];
-    // Wolfden extension: 0 means 445, or 4450 without the privilege to bind that.
-    const PROPERTIES: &'static [Property] = &[Property::number("Port", 0)
-        .range(0, 65_535)
-        .help("The SMB port. 0 means 445, or 4450 without the privilege for that.")];
-
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
-        let program = Program::new(&instance, "file server");
-        let samba = Samba::for_pid_file(&instance.run_file("pgid"));
-        Ok(FileServer { instance, program, samba, claim: Mutex::default() })
-    }
-
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.shut_down();
-        let result = self.start(progress);
-        if result.is_err() || progress.is_stop_requested() {
-            self.shut_down();
-            return result.and(Err(Failure::stopped()));
-        }
-        Ok(())
-    }
-
-    fn is_alive(&self) -> Result<(), Failure> {
-        let endpoint = match &*self.lock_claim() {
-            Some((_, record)) => record.endpoint,
-            None => return Err(Failure::new(win32::ERROR_INVALID_STATE, "the file server is not online")),
-        };
-        let Some(endpoint) = endpoint else { return Ok(()) };
-        self.program.check()?;
-        self.samba.refresh_login(&samba::login_file(&self.instance.env.run_dir))?;
-        TcpStream::connect_timeout(&endpoint, CONNECT_TIMEOUT).map(drop).map_err(|error| {
-            let failure = Failure::from(error);
-            Failure::new(failure.code, format!("the file server does not answer at {endpoint}: {}", failure.message))
-        })
-    }
-
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        self.program.stop(STOP_TIMEOUT, progress)?;
-        self.shut_down();
-        Ok(())
-    }
-
-    fn terminate(&self) {
-        self.shut_down();
-    }
+/// The private properties.
+#[derive(Properties)]
+pub struct Settings {
+    // Wolfden extension.
+    /// The SMB port. 0 means 445, or 4450 without the privilege for that.
+    #[property(default = 0)]
+    port: u16,
 }
 
-impl FileServer {
-    fn start(&self, progress: &Progress) -> Result<(), Failure> {
+impl ResourceType for FileServer {
+    const NAME: &str = "File Server";
+    const REQUIRED_DEPENDENCIES: &[Required] = &[Required::Type("Network Name")];
+    type Properties = Settings;
+    type Running = Server;
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
+        let program = Program::new(&instance, "file server");
+        let samba = Samba::for_pid_file(&instance.run_file("pgid"));
+        Ok(FileServer { instance, program, samba })
+    }
+
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<Server> {
+        self.samba.remove();
+        let files = cx.guard(self.samba.clone(), |samba| {
+            samba.remove();
+            Ok(())
+        })?;
         let name = self.provider_name()?;
         let addresses: Vec<IpAddr> = name.addresses.iter().filter_map(|address| address.parse().ok()).collect();
         let Some(first) = addresses.first() else {
-            return Err(Failure::new(win32::ERROR_INVALID_STATE, format!("{} has no address", name.name)));
+            return Err(Error::new(win32::ERROR_INVALID_STATE, format!("{} has no address", name.name)));
         };
-        let endpoint = SocketAddr::new(*first, self.choose_port(*first));
+        let endpoint = SocketAddr::new(*first, choose_port(settings.port, *first));
         let command = self.samba.prepare(
             &name.name,
             &addresses,
             endpoint.port(),
             &samba::login_file(&self.instance.env.run_dir),
         )?;
-        let is_served = command.is_some();
-        match command {
-            Some(command) => self.serve(command, endpoint, progress)?,
-            None => self.instance.context.log().warning(
-                "Samba is not installed, so the shares are not served; their folders are only checked. Install smbd (package samba) and bring \
+        let program = command.map(|command| self.serve(command, endpoint, cx)).transpose()?;
+        if program.is_none() {
+            cx.log().warning(
+                    "Samba is not installed, so the shares are not served; their folders are only checked. Install smbd (package samba) and bring \
                  the resource online again",
-            ),
+);
         }
         let record = FileServerRecord {
             name: name.name,
-            endpoint: is_served.then_some(endpoint),
+            endpoint: program.is_some().then_some(endpoint),
             folder: self.samba.folder(),
             resource: self.instance.name().to_owned(),
             resource_id: self.instance.id.clone(),
         };
-        match Claim::try_acquire(claim_path(&self.instance.env.run_dir, self.instance.file_key()), &record)? {
-            Ok(claim) => *self.lock_claim() = Some((claim, record)),
-            Err(_) => {
-                return Err(Failure::new(
-                    win32::ERROR_BUSY,
-                    "another process on this node already runs this file server",
-                ));
-            }
-        }
+        let Ok(claim) = Claim::try_acquire(claim_path(&self.instance.env.run_dir, self.instance.file_key()), &record)?
+        else {
+            return Err(Error::new(win32::ERROR_BUSY, "another process on this node already runs this file server"));
+        };
+        Ok(Server { program, endpoint, _claim: claim.release_on_drop(cx.log()), _files: files })
+    }
+
+    fn is_alive(&self, server: &mut Server, _: &Context) -> Result {
+        let Server { program: Some(program), endpoint, .. } = server else { return Ok(()) };
+        program.check()?;
+        self.samba.refresh_login(&samba::login_file(&self.instance.env.run_dir))?;
+        TcpStream::connect_timeout(endpoint, CONNECT_TIMEOUT)
+            .context(format_args!("the file server does not answer at {endpoint}"))?;
         Ok(())
     }
 
+    fn offline(&self, server: Server, cx: &Worker) -> Result {
+        server.program.map_or(Ok(()), |program| program.stop(STOP_TIMEOUT, cx))
+    }
+
+    fn terminate(&self, _: &Context) {
+        // A monitor that crashed has left these files behind.
+        self.samba.remove();
+    }
+}
+
+impl FileServer {
     /// The record of the Network Name that this file server depends on, which must be online on this node.
-    fn provider_name(&self) -> Result<NameRecord, Failure> {
+    fn provider_name(&self) -> Result<NameRecord> {
         let (references, env) = (self.instance.providers(), &self.instance.env);
         let mut names = claim_records::names(&env.shared_dir)?.into_iter();
         let is_provider = |record: &NameRecord| {
@@ -152,58 +151,43 @@ impl FileServer {
         };
         names.find(is_provider).ok_or_else(|| {
             let text = "it depends on no Network Name that is online here; add a dependency on one";
-            Failure::new(win32::ERROR_DEPENDENCY_NOT_FOUND, text)
+            Error::new(win32::ERROR_DEPENDENCY_NOT_FOUND, text)
         })
     }
 
-    fn choose_port(&self, address: IpAddr) -> u16 {
-        match u16::try_from(self.instance.context.properties().number("Port")) {
-            Ok(port) if port != 0 => port,
-            _ => match TcpListener::bind((address, SMB_PORT)) {
-                Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => UNPRIVILEGED_PORT,
-                Ok(_) | Err(_) => SMB_PORT,
-            },
-        }
-    }
-
     /// Starts the server and waits until it accepts connections.
-    fn serve(&self, command: Vec<String>, endpoint: SocketAddr, progress: &Progress) -> Result<(), Failure> {
+    fn serve(&self, command: Vec<String>, endpoint: SocketAddr, cx: &Worker) -> Result<RunningProgram> {
         if let Err(error) = TcpListener::bind(endpoint) {
-            let failure = Failure::from(error);
+            let failure = Error::from(error);
             let text = format!(
                 "cannot listen on {endpoint}: {}; set the private property Port to a free port, or stop the program that listens there",
                 failure.message
             );
-            return Err(Failure::new(failure.code, text));
+            return Err(Error::new(failure.code, text));
         }
-        self.program.start(&self.program.launch_options(command), progress, |failure| failure)?;
+        let program = self.program.start(&self.program.launch_options(command), cx, |failure| failure)?;
+        let started = Instant::now();
         while TcpStream::connect_timeout(&endpoint, CONNECT_TIMEOUT).is_err() {
-            if let Err(failure) = self.program.check() {
-                return Err(Failure::new(
-                    failure.code,
-                    "Samba exited while starting; its output is in the cluster log",
-                ));
+            if let Err(failure) = program.check() {
+                return Err(Error::new(failure.code, "Samba exited while starting; its output is in the cluster log"));
             }
-            if !progress.wait(POLL_INTERVAL) || !progress.checkpoint() {
-                return Err(Failure::stopped());
+            if started.elapsed() > START_TIMEOUT {
+                return Err(Error::new(win32::ERROR_TIMEOUT, format!("Samba was not ready within {START_TIMEOUT:?}")));
             }
+            cx.sleep(POLL_INTERVAL)?;
+            cx.checkpoint()?;
         }
-        Ok(())
+        Ok(program)
     }
+}
 
-    fn shut_down(&self) {
-        self.program.kill();
-        if let Some((claim, _)) = self.lock_claim().take()
-            && let Err(error) = claim.release()
-        {
-            let text = format!("the record of the file server could not be removed (harmless): {error}");
-            self.instance.context.log().warning(text);
-        }
-        self.samba.remove();
+fn choose_port(configured: u16, address: IpAddr) -> u16 {
+    if configured != 0 {
+        return configured;
     }
-
-    fn lock_claim(&self) -> MutexGuard<'_, Option<(Claim, FileServerRecord)>> {
-        self.claim.lock().unwrap_or_else(PoisonError::into_inner)
+    match TcpListener::bind((address, SMB_PORT)) {
+        Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => UNPRIVILEGED_PORT,
+        Ok(_) | Err(_) => SMB_PORT,
     }
 }
 
@@ -216,7 +200,7 @@ fn claim_path(run_dir: &Path, key: &str) -> ClaimPath {
 }
 
 /// The record of the file server that a resource depends on, if that is online on this node.
-pub(crate) fn find_provider(instance: &Instance) -> Result<Option<FileServerRecord>, Failure> {
+pub(crate) fn find_provider(instance: &Instance) -> Result<Option<FileServerRecord>> {
     let references = instance.providers();
     let records: Vec<FileServerRecord> = claim_files::live_records(&claims_folder(&instance.env.run_dir), "json")?;
     let is_provider =

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceType, Value};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
 use wolfden_os::atomic_files::LockedFile;
 
 use crate::resource_instance::Instance;
@@ -32,68 +32,73 @@ pub struct FileShareWitness {
     lock: Mutex<Option<LockedFile>>,
 }
 
-impl ResourceType for FileShareWitness {
-    const NAME: &'static str = "File Share Witness";
-    const QUORUM_CAPABLE: bool = true;
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("SharePath").required(),
-        Property::number("ArbitrationDelay", 6).range(0, 60),
-        Property::number("ImpersonateCNO", 0).range(0, 1),
-        // Wolfden extension: ArbitrationDelay in milliseconds, for demonstrations; 0 = not set.
-        Property::number("ArbitrationDelayMs", 0).range(0, 60_000),
-    ];
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<FileShareWitness>)]
+pub struct Settings {
+    _share_path: String,
+    #[property(default = 6, range = 0..=60)]
+    arbitration_delay: u32,
+    #[property(name = "ImpersonateCNO", default = false)]
+    _impersonate_cno: bool,
+    // Wolfden extension: ArbitrationDelay in milliseconds, for demonstrations; 0 = not set.
+    #[property(default = 0, range = 0..=60_000)]
+    arbitration_delay_ms: u32,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+impl ResourceType for FileShareWitness {
+    const NAME: &str = "File Share Witness";
+    const QUORUM_CAPABLE: bool = true;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let quorum_device =
             QuorumDevice::new(&instance.env.node, &instance.context, "the file share witness was lost (event 1564)");
         Ok(FileShareWitness { instance, device: quorum_device, lock: Mutex::default() })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result {
         let with_context = |failure| self.event_failure("failed to come online", EVENT_ONLINE_FAILED, failure);
         let folder = self.folder().map_err(with_context)?;
         let store = self.reservation_store(&folder);
-        self.device.online(&self.instance.context, &store, self.timing(), progress).map_err(with_context)?;
+        self.device.online(&store, settings.timing(), cx).map_err(with_context)?;
         self.lock_witness_log(&folder).map_err(with_context)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         let with_context = |failure| self.event_failure("failed a periodic check", EVENT_HEALTH_CHECK_FAILED, failure);
         let folder = self.folder().map_err(with_context)?;
         self.device.check(&self.reservation_store(&folder)).map_err(with_context)?;
         match self.lock().as_ref().map(LockedFile::is_in_place) {
             Some(Ok(true)) => Ok(()),
             Some(Ok(false)) => {
-                Err(with_context(Failure::new(win32::ERROR_NOT_LOCKED, "Witness.log was replaced by somebody else")))
+                Err(with_context(Error::new(win32::ERROR_NOT_LOCKED, "Witness.log was replaced by somebody else")))
             }
-            Some(Err(error)) => Err(with_context(Failure::from(error))),
-            None => Err(with_context(Failure::new(win32::ERROR_NOT_LOCKED, "Witness.log is not locked"))),
+            Some(Err(error)) => Err(with_context(Error::from(error))),
+            None => Err(with_context(Error::new(win32::ERROR_NOT_LOCKED, "Witness.log is not locked"))),
         }
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         self.lock().take();
         self.device.release()
     }
 
-    fn terminate(&self) {
+    fn terminate(&self, _: &Context) {
         self.lock().take();
         self.device.release_or_warn();
     }
 
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
-    }
-
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
+    fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
         let with_context = |failure| self.event_failure("lost the arbitration", EVENT_ARBITRATION_FAILED, failure);
         let folder = self.folder().map_err(with_context)?;
-        self.device.arbitrate(&self.reservation_store(&folder), self.timing(), lost).map_err(with_context)?;
+        self.device.arbitrate(&self.reservation_store(&folder), settings.timing(), lost).map_err(with_context)?;
         self.lock_witness_log(&folder).map_err(with_context)
     }
 
-    fn release(&self) -> Result<(), Failure> {
+    fn release(&self, _: &Context) -> Result {
         self.lock().take();
         self.device.release()
     }
@@ -101,28 +106,19 @@ impl ResourceType for FileShareWitness {
 
 impl FileShareWitness {
     /// The folder of this cluster's witness on the share.
-    fn folder(&self) -> Result<PathBuf, Failure> {
+    fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
         env.storage_path().check()?;
-        device::share_folder(&env.shared_dir, &context.properties().text("SharePath"), self.instance.file_key())
+        device::share_folder(&env.shared_dir, &context.property(Settings::SHARE_PATH)?, self.instance.file_key())
     }
 
     fn reservation_store(&self, folder: &std::path::Path) -> ReservationStore {
         ReservationStore::on_disk(folder).with_storage_path(self.instance.env.storage_path())
     }
 
-    fn timing(&self) -> ArbitrationTiming {
-        let properties = self.instance.context.properties();
-        let delay_ms = match properties.number("ArbitrationDelayMs") {
-            0 => u64::from(properties.number("ArbitrationDelay")) * 1000,
-            delay_ms => u64::from(delay_ms),
-        };
-        ArbitrationTiming::share(delay_ms)
-    }
-
     /// Locks Witness.log. A lock still held by a frozen former owner is broken, since the reservation shows that it has
     /// lost.
-    fn lock_witness_log(&self, folder: &std::path::Path) -> Result<(), Failure> {
+    fn lock_witness_log(&self, folder: &std::path::Path) -> Result {
         let mut lock = self.lock();
         if lock.is_some() {
             return Ok(());
@@ -133,7 +129,7 @@ impl FileShareWitness {
             None => {
                 std::fs::remove_file(&path)?;
                 LockedFile::try_lock(&path)?.ok_or_else(|| {
-                    Failure::new(win32::ERROR_LOCK_VIOLATION, "another process keeps locking Witness.log")
+                    Error::new(win32::ERROR_LOCK_VIOLATION, "another process keeps locking Witness.log")
                 })?
             }
         };
@@ -142,13 +138,24 @@ impl FileShareWitness {
         Ok(())
     }
 
-    fn event_failure(&self, problem: &str, event: u32, failure: Failure) -> Failure {
-        let (name, share) = (self.instance.name(), self.instance.context.properties().text("SharePath"));
+    fn event_failure(&self, problem: &str, event: u32, failure: Error) -> Error {
+        let name = self.instance.name();
+        let share = self.instance.context.property(Settings::SHARE_PATH).unwrap_or_default();
         let message = format!("file share witness {name} {problem} (event {event}: {share}): {}", failure.message);
-        Failure::new(failure.code, message)
+        Error::new(failure.code, message)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<LockedFile>> {
         self.lock.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Settings {
+    fn timing(&self) -> ArbitrationTiming {
+        let delay_ms = match self.arbitration_delay_ms {
+            0 => u64::from(self.arbitration_delay) * 1000,
+            delay_ms => u64::from(delay_ms),
+        };
+        ArbitrationTiming::share(delay_ms)
     }
 }

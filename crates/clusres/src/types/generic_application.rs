@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cluster_api::names::NETWORK_NAME_VARIABLES;
-use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Error, Properties, ResourceType, Result, ResultExt, Value, Worker};
 
 use crate::process::command_line;
 use crate::process::guarded_application::LaunchOptions;
-use crate::process::resource_program::Program;
+use crate::process::resource_program::{Program, RunningProgram};
 use crate::resource_instance::Instance;
 use crate::storage::mounts::MOUNT_DIR_VARIABLE;
 
@@ -20,77 +20,72 @@ pub struct GenericApplication {
     program: Program,
 }
 
-impl ResourceType for GenericApplication {
-    const NAME: &'static str = "Generic Application";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("CommandLine")
-            .required()
-            .help("The program and its arguments, split into words as by a POSIX shell."),
-        Property::text("CurrentDirectory").help("The folder in which the program starts."),
-        Property::number("InteractWithDesktop", 0).range(0, 1),
-        Property::number("UseNetworkName", 0).range(0, 1),
-        // Wolfden extension: NAME=value, on top of the monitor's own environment.
-        Property::list("Environment").help("Variables for the program, each as NAME=VALUE."),
-        // Wolfden extension: how long Offline waits between SIGTERM and SIGKILL.
-        Property::number("StopTimeoutMs", 20_000)
-            .range(0, 600_000)
-            .unit("ms")
-            .help("How long the program has to end at Offline before it is killed."),
-    ];
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = check_property)]
+pub struct Settings {
+    /// The program and its arguments, split into words as by a POSIX shell.
+    command_line: String,
+    /// The folder in which the program starts.
+    #[property(default = "")]
+    current_directory: String,
+    #[property(default = false)]
+    _interact_with_desktop: bool,
+    #[property(default = false)]
+    use_network_name: bool,
+    // Wolfden extension: NAME=value, on top of the monitor's own environment.
+    /// Variables for the program, each as NAME=VALUE.
+    environment: Vec<String>,
+    // Wolfden extension: how long Offline waits between SIGTERM and SIGKILL.
+    /// How long the program has to end at Offline before it is killed.
+    #[property(name = "StopTimeoutMs", default = 20_000, range = 0..=600_000, unit = "ms")]
+    _stop_timeout: Duration,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+impl ResourceType for GenericApplication {
+    const NAME: &str = "Generic Application";
+    type Properties = Settings;
+    type Running = RunningProgram;
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let program = Program::new(&instance, "application");
         Ok(GenericApplication { instance, program })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.program.start(&self.launch_options()?, progress, |failure| {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
+        self.program.start(&self.launch_options(&settings)?, cx, |failure| {
             let message = format!(
                 "the process of generic application {} could not be created (event 1039: {}): {}",
                 self.instance.name(),
                 failure.code,
                 failure.message
             );
-            Failure::new(failure.code, message)
+            Error::new(failure.code, message)
         })
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.program.check()
+    fn is_alive(&self, program: &mut RunningProgram, _: &Context) -> Result {
+        program.check()
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        let timeout_ms = self.instance.context.properties().number("StopTimeoutMs");
-        self.program.stop(Duration::from_millis(u64::from(timeout_ms)), progress)
-    }
-
-    fn terminate(&self) {
-        self.program.kill();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        if let ("CommandLine", Value::Sz(line)) = (name, value) {
-            command_line::split(line, |_| None)
-                .map_err(|failure| Failure::new(failure.code, format!("CommandLine: {}", failure.message)))?;
-        }
-        super::check_syntax(Self::NAME, name, value)
+    fn offline(&self, program: RunningProgram, cx: &Worker) -> Result {
+        program.stop(cx.property(Settings::STOP_TIMEOUT)?, cx)
     }
 }
 
 impl GenericApplication {
-    fn launch_options(&self) -> Result<LaunchOptions, Failure> {
-        let properties = self.instance.context.properties();
-        let configured = command_line::parse_environment(&properties.list("Environment"))?;
+    fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
+        let configured = command_line::parse_environment(&settings.environment)?;
         let mut environment: BTreeMap<String, String> = configured.into_iter().collect();
-        if properties.number("UseNetworkName") == 1 {
+        if settings.use_network_name {
             let name = self.instance.network_name();
             environment.extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
         // The folder of the mount points is filled in after the line is split, since its path may have spaces.
         let inherited = |name: &str| std::env::var(name).ok().filter(|_| name != MOUNT_DIR_VARIABLE);
         let lookup = |name: &str| environment.get(name).cloned().or_else(|| inherited(name));
-        let mut command = command_line::split(&properties.text("CommandLine"), lookup)?;
+        let mut command = command_line::split(&settings.command_line, lookup)?;
         let is_windows_program = command_line::is_windows_program(&self.instance.expand_mount_dir(&command[0]));
         if is_windows_program {
             // The guard's executable can also start Wine in this node's prefix.
@@ -98,7 +93,7 @@ impl GenericApplication {
             let run_dir = self.instance.env.run_dir.display().to_string();
             command.splice(0..0, [guard, "wine".into(), "run".into(), run_dir]);
         }
-        let directory = command_line::expand(&properties.text("CurrentDirectory"), lookup);
+        let directory = command_line::expand(&settings.current_directory, lookup);
         Ok(LaunchOptions {
             // One of the program's daemons may be the Wine server, which other programs share.
             spares_daemons: is_windows_program,
@@ -107,4 +102,11 @@ impl GenericApplication {
             ..self.program.launch_options(command)
         })
     }
+}
+
+fn check_property(name: &str, value: &Value) -> Result {
+    if let ("CommandLine", Value::Sz(line)) = (name, value) {
+        command_line::split(line, |_| None).context(name)?;
+    }
+    super::check_syntax::<GenericApplication>(name, value)
 }

@@ -24,7 +24,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceType, Value};
+use resapi::{Context, Error, Guard, Properties, ResourceType, Result, Value, Worker};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity;
 
@@ -53,24 +53,21 @@ const BACKGROUND_STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A Generic Script resource.
 pub struct GenericScript {
     instance: Instance,
-    state: Mutex<State>,
+    /// This outlives `Running`, because the script's own Terminate needs its engine and its background processes.
+    state: Arc<Mutex<State>>,
     last_output_line: Arc<Mutex<String>>,
 }
 
 #[derive(Default)]
 struct State {
-    running: Option<Arc<Application>>,
     /// The engine with the script loaded, while no function of it is running.
     engine: Option<ScriptEngine>,
     /// Scripts that have exited and left processes running.
     background: Vec<Arc<Application>>,
     /// The entry point that hung.
     hung_in: Option<ScriptEntryPoint>,
-    /// Open was called and Close was not.
+    /// Open has succeeded or was interrupted, and Close has not been called.
     is_open: bool,
-    /// The number of Terminate calls. An operation that began in an earlier generation may not start the script any
-    /// more.
-    terminations: u64,
 }
 
 /// An entry point of a script; the name is the script's argument.
@@ -99,82 +96,71 @@ impl ScriptEntryPoint {
     }
 }
 
+/// The private properties.
+#[derive(Properties)]
+pub struct Settings {
+    /// The script that has the entry points.
+    script_filepath: String,
+    #[property(unknown)]
+    others: Vec<(String, Value)>,
+}
+
 impl ResourceType for GenericScript {
-    const NAME: &'static str = "Generic Script";
-    const PROPERTIES: &'static [Property] =
-        &[Property::text("ScriptFilepath").required().help("The script that has the entry points.")];
-    const ACCEPTS_UNKNOWN_PROPERTIES: bool = true;
+    const NAME: &str = "Generic Script";
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(GenericScript {
-            instance: Instance::open(context)?,
-            state: Mutex::default(),
-            last_output_line: Arc::default(),
-        })
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(GenericScript { instance: Instance::open(cx)?, state: Arc::default(), last_output_line: Arc::default() })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let generation = self.state().terminations;
-        let should_continue = || progress.checkpoint();
-        // A Terminate that was counted before the generation was read above has already requested the stop.
-        if progress.is_stop_requested() {
-            return Err(Failure::stopped());
-        }
-        self.call(ScriptEntryPoint::Open, generation, self.pending_timeout(), should_continue)?;
+    fn online(&self, _: Settings, cx: &Worker) -> Result {
+        let should_continue = || cx.checkpoint().is_ok();
+        self.call(ScriptEntryPoint::Open, self.pending_timeout(), should_continue)?;
         self.state().is_open = true;
-        self.call(ScriptEntryPoint::Online, generation, self.pending_timeout(), should_continue)
+        self.call(ScriptEntryPoint::Online, self.pending_timeout(), should_continue)
     }
 
-    fn looks_alive(&self) -> bool {
-        let generation = self.state().terminations;
-        self.call(ScriptEntryPoint::LooksAlive, generation, self.pending_timeout(), || true).is_ok()
+    fn looks_alive(&self, _: &mut (), _: &Context) -> bool {
+        self.call(ScriptEntryPoint::LooksAlive, self.pending_timeout(), || true).is_ok()
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        let generation = self.state().terminations;
-        self.call(ScriptEntryPoint::IsAlive, generation, self.pending_timeout(), || true)
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
+        self.call(ScriptEntryPoint::IsAlive, self.pending_timeout(), || true)
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        let generation = self.state().terminations;
-        let should_continue = || progress.checkpoint();
-        if progress.is_stop_requested() {
-            return Err(Failure::stopped());
-        }
-        self.call(ScriptEntryPoint::Offline, generation, self.pending_timeout(), should_continue)?;
-        self.call(ScriptEntryPoint::Close, generation, self.pending_timeout(), should_continue)?;
+    fn offline(&self, _: (), cx: &Worker) -> Result {
+        let should_continue = || cx.checkpoint().is_ok();
+
+        self.call(ScriptEntryPoint::Offline, self.pending_timeout(), should_continue)?;
+        self.call(ScriptEntryPoint::Close, self.pending_timeout(), should_continue)?;
         self.state().is_open = false;
         self.stop_background(should_continue)
     }
 
-    fn terminate(&self) {
-        self.terminate_script();
-        let background = std::mem::take(&mut self.state().background);
+    fn terminate(&self, cx: &Context) {
+        let (hung_in, is_open) = {
+            let mut state = self.state();
+            (state.hung_in.take(), state.is_open)
+        };
+        self.call_terminate(hung_in, is_open);
+        // Unload the script and kill what it has left running, whatever the result.
+        let State { engine, background, .. } = std::mem::take(&mut *self.state());
+        if let Some(engine) = engine {
+            engine.application.kill_and_wait(KILL_TIMEOUT);
+        }
+        let was_running = background.iter().any(|script| script.has_orphans());
         background.iter().for_each(|script| script.kill());
         if !background.iter().all(|script| script.kill_and_wait(KILL_TIMEOUT)) {
-            self.instance.context.log().error(KILL_FAILED_MESSAGE);
+            cx.log().error(KILL_FAILED_MESSAGE);
+        } else if was_running {
+            cx.log().warning("the background processes of the script were killed");
         }
     }
 }
 
 impl GenericScript {
-    fn terminate_script(&self) {
-        let (running, hung_in, is_open, generation) = {
-            let mut state = self.state();
-            state.terminations += 1;
-            (state.running.take(), state.hung_in.take(), std::mem::take(&mut state.is_open), state.terminations)
-        };
-        let interrupted = running.is_some();
-        if let Some(running) = running {
-            running.kill_and_wait(KILL_TIMEOUT);
-        }
-        self.call_terminate(hung_in, is_open || interrupted, generation);
-        // Unload the script, whatever the result.
-        let engine = self.state().engine.take();
-        engine.inspect(|engine| _ = engine.application.kill_and_wait(KILL_TIMEOUT));
-    }
-
-    fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, has_run: bool, generation: u64) {
+    fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, has_run: bool) {
         if let Some(entry) = hung_in {
             // Do not call the script: it would hang again. Its processes have been killed.
             self.instance.context.log().error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry).message);
@@ -186,30 +172,34 @@ impl GenericScript {
         // PendingTimeout is not read here: Terminate is also called when the Cluster service hangs.
         let timeout = TERMINATE_TIMEOUT;
         let started = Instant::now();
-        let call = |entry| self.call(entry, generation, timeout.saturating_sub(started.elapsed()), || true);
+        let call = |entry| self.call(entry, timeout.saturating_sub(started.elapsed()), || true);
         let entries = [ScriptEntryPoint::Open, ScriptEntryPoint::Terminate, ScriptEntryPoint::Close];
         if let Err(failure) = entries.into_iter().try_for_each(call) {
             self.instance.context.log().warning(failure.message);
         }
-        self.state().hung_in = None;
     }
 
     /// Stops the script's background processes: SIGTERM, then SIGKILL after a timeout.
-    fn stop_background(&self, mut should_continue: impl FnMut() -> bool) -> Result<(), Failure> {
-        // The background processes stay in the state, so that a concurrent Terminate finds them.
+    fn stop_background(&self, mut should_continue: impl FnMut() -> bool) -> Result {
+        // The background processes stay in the state, so that Terminate finds them if this call is cancelled.
         let background = self.state().background.clone();
         let is_still_running = |script: &Arc<Application>| !script.wait_for_all(Duration::ZERO);
         if background.iter().any(is_still_running) {
             self.instance.context.log().info("stopping the background processes of the script");
         }
         background.iter().for_each(|script| script.stop());
+        let kill_all = |background: &Vec<Arc<Application>>| {
+            background.iter().for_each(|script| script.kill());
+            Ok(())
+        };
+        let _interrupter = self.instance.context.guard(background.clone(), kill_all)?;
         let started = Instant::now();
         for script in &background {
             while !script
                 .wait_for_all(CHECKPOINT_INTERVAL.min(BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed())))
             {
                 if !should_continue() {
-                    return Err(Failure::stopped());
+                    return Err(Error::cancelled());
                 }
                 if started.elapsed() >= BACKGROUND_STOP_TIMEOUT {
                     self.instance.context.log().warning(format_args!(
@@ -217,7 +207,7 @@ impl GenericScript {
                         BACKGROUND_STOP_TIMEOUT.as_secs()
                     ));
                     if !script.kill_and_wait(KILL_TIMEOUT) {
-                        return Err(Failure::new(win32::ERROR_RESOURCE_FAILED, KILL_FAILED_MESSAGE));
+                        return Err(Error::new(win32::ERROR_RESOURCE_FAILED, KILL_FAILED_MESSAGE));
                     }
                     break;
                 }
@@ -227,33 +217,29 @@ impl GenericScript {
         Ok(())
     }
 
-    /// Runs one entry point of the script to completion, unless there was a Terminate since `generation`.
-    fn call(
-        &self,
-        entry: ScriptEntryPoint,
-        generation: u64,
-        timeout: Duration,
-        should_continue: impl FnMut() -> bool,
-    ) -> Result<(), Failure> {
-        let script = self.instance.context.properties().text("ScriptFilepath");
-        if script_engine::needs_engine(&script) {
-            return self.call_in_engine(&script, entry, generation, timeout, should_continue);
+    /// Runs one entry point of the script to completion.
+    fn call(&self, entry: ScriptEntryPoint, timeout: Duration, should_continue: impl FnMut() -> bool) -> Result {
+        self.check_hang_mode(entry)?;
+        let settings = Settings::load(self.instance.context.stored())?;
+        if script_engine::needs_engine(&settings.script_filepath) {
+            return self.call_in_engine(&settings.script_filepath, entry, timeout, should_continue);
         }
-        let launch = self.launch_options(entry)?;
+        let launch = self.launch_options(&settings, entry)?;
         process_identity::kill_left_over(&launch.pid_file);
-        let script = self.start(entry, generation, &launch)?;
+        let script = self.start(entry, &launch)?;
+        let interrupter = self.kill_on_terminate(&script)?;
         let exit = wait_for_script(&script, timeout, should_continue);
-        self.on_script_exit(&script, generation);
+        if !matches!(exit, WaitResult::Stopped) {
+            interrupter.dismiss();
+        }
+        self.adopt_background_processes(&script);
         match exit {
             WaitResult::Ended(ProgramExit::Exited(0)) => Ok(()),
-            WaitResult::Ended(exit) => Err(Failure::new(
+            WaitResult::Ended(exit) => Err(Error::new(
                 win32::ERROR_RESOURCE_FAILED,
                 format!("{} of the script {} {exit}; 0 means success", entry.name(), launch.command[0]),
             )),
-            WaitResult::Stopped => {
-                script.kill_and_wait(KILL_TIMEOUT);
-                Err(Failure::stopped())
-            }
+            WaitResult::Stopped => Err(Error::cancelled()),
             WaitResult::TimedOut => {
                 self.state().hung_in = Some(entry);
                 script.kill_and_wait(KILL_TIMEOUT);
@@ -267,25 +253,23 @@ impl GenericScript {
         &self,
         script: &str,
         entry: ScriptEntryPoint,
-        generation: u64,
         timeout: Duration,
         mut should_continue: impl FnMut() -> bool,
-    ) -> Result<(), Failure> {
+    ) -> Result {
         let deadline = Instant::now() + timeout;
-        let loaded = {
-            let mut state = self.state();
-            self.check_may_call(&state, entry, generation)?;
-            let loaded = state.engine.take();
-            state.running = loaded.as_ref().map(|engine| Arc::clone(&engine.application));
-            loaded
-        };
+        let interrupter;
+        let loaded = self.state().engine.take();
         let loaded = match loaded {
-            Some(engine) => Ok((engine, FunctionResult::Done)),
+            Some(engine) => {
+                interrupter = self.kill_on_terminate(&engine.application)?;
+                Ok((engine, FunctionResult::Done))
+            }
             None => {
                 let listener = HostListener::bind()?;
                 let launch = listener.launch_options(&self.instance, script)?;
                 process_identity::kill_left_over(&launch.pid_file);
-                let application = self.start(entry, generation, &launch)?;
+                let application = self.start(entry, &launch)?;
+                interrupter = self.kill_on_terminate(&application)?;
                 let accepted = listener.accept_host(&application, deadline, &mut should_continue);
                 let loaded = accepted.and_then(|mut engine| {
                     let result = engine.call(None, &self.instance, deadline, &mut should_continue)?;
@@ -303,25 +287,18 @@ impl GenericScript {
                 Ok((engine, FunctionResult::Failed(format!("it cannot be loaded: {text}"))))
             }
         });
+        interrupter.dismiss();
         match called {
             Ok((engine, result)) => {
-                self.finish_engine_call(engine, entry, generation);
+                if entry != ScriptEntryPoint::Close && engine.application.is_running() {
+                    self.state().engine = Some(engine);
+                } else {
+                    engine.application.kill_and_wait(KILL_TIMEOUT);
+                }
                 check_result(script, entry, result)
             }
-            Err((application, error)) => Err(self.fail_engine_call(&application, entry, generation, timeout, error)),
+            Err((application, error)) => Err(self.fail_engine_call(&application, entry, timeout, error)),
         }
-    }
-
-    /// Keeps the engine for the next call; kills it after Close, or if the resource was terminated meanwhile.
-    fn finish_engine_call(&self, engine: ScriptEngine, entry: ScriptEntryPoint, generation: u64) {
-        let mut state = self.state();
-        state.running.take_if(|running| Arc::ptr_eq(running, &engine.application));
-        if entry != ScriptEntryPoint::Close && state.terminations == generation {
-            state.engine = Some(engine);
-            return;
-        }
-        drop(state);
-        engine.application.kill_and_wait(KILL_TIMEOUT);
     }
 
     /// Kills an engine that did not respond, and returns the failure to report.
@@ -329,32 +306,30 @@ impl GenericScript {
         &self,
         application: &Arc<Application>,
         entry: ScriptEntryPoint,
-        generation: u64,
         timeout: Duration,
         error: EngineError,
-    ) -> Failure {
+    ) -> Error {
         let exit = application.wait(Duration::ZERO);
         application.kill_and_wait(KILL_TIMEOUT);
-        let mut state = self.state();
-        state.running.take_if(|running| Arc::ptr_eq(running, application));
+
         let last_output = self.last_output_line.lock().unwrap_or_else(PoisonError::into_inner).clone();
         match error {
-            EngineError::Stopped => Failure::stopped(),
-            EngineError::Disconnected if state.terminations != generation => Failure::stopped(),
+            EngineError::Stopped => Error::cancelled(),
+
             EngineError::TimedOut => {
-                state.hung_in = Some(entry);
+                self.state().hung_in = Some(entry);
                 self.timeout_failure(entry, timeout)
             }
             EngineError::Disconnected => {
                 let cause = exit.map_or_else(|| "has closed its connection".to_owned(), |exit| exit.to_string());
                 let text = format!("the script engine {cause} during {}; last output: {last_output}", entry.name());
-                Failure::new(win32::ERROR_PROCESS_ABORTED, text)
+                Error::new(win32::ERROR_PROCESS_ABORTED, text)
             }
         }
     }
 
-    fn timeout_failure(&self, entry: ScriptEntryPoint, timeout: Duration) -> Failure {
-        Failure::new(
+    fn timeout_failure(&self, entry: ScriptEntryPoint, timeout: Duration) -> Error {
+        Error::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
                 "{} of generic script {} did not end within {} ms (event 1232: {0}) and was killed; raise PendingTimeout or fix the script",
@@ -365,25 +340,25 @@ impl GenericScript {
         )
     }
 
-    /// Adopts the processes that a script left running, unless the resource was terminated meanwhile.
-    fn on_script_exit(&self, script: &Arc<Application>, generation: u64) {
-        let mut state = self.state();
-        state.running.take_if(|running| Arc::ptr_eq(running, script));
-        state.background.retain(|earlier| earlier.has_orphans());
-        if script.has_orphans() && state.terminations == generation {
-            state.background.push(Arc::clone(script));
-        }
+    /// Lets Terminate interrupt an entry point. The script's own Terminate then cleans up after it.
+    fn kill_on_terminate(&self, script: &Arc<Application>) -> Result<Guard<Arc<Application>>> {
+        let state = Arc::clone(&self.state);
+        let log = self.instance.context.log();
+        self.instance.context.guard(Arc::clone(script), move |script| {
+            state.lock().unwrap_or_else(PoisonError::into_inner).is_open = true;
+            script.kill_and_wait(KILL_TIMEOUT);
+            log.warning("the running script was killed");
+            Ok(())
+        })
     }
 
-    /// Starts the script with the state locked, so that Terminate finds either no script or a fully started one.
-    fn start(
-        &self,
-        entry: ScriptEntryPoint,
-        generation: u64,
-        launch: &LaunchOptions,
-    ) -> Result<Arc<Application>, Failure> {
+    fn adopt_background_processes(&self, script: &Arc<Application>) {
         let mut state = self.state();
-        self.check_may_call(&state, entry, generation)?;
+        state.background.push(Arc::clone(script));
+        state.background.retain(|script| script.has_orphans());
+    }
+
+    fn start(&self, entry: ScriptEntryPoint, launch: &LaunchOptions) -> Result<Arc<Application>> {
         let log = self.instance.context.log();
         let last_output = Arc::clone(&self.last_output_line);
         let on_line = move |line: &str| {
@@ -393,28 +368,22 @@ impl GenericScript {
         let script = Application::start(launch, || true, on_line, |_| {}).map_err(|failure| {
             let message =
                 format!("the script {} cannot be started for {}: {}", launch.command[0], entry.name(), failure.message);
-            Failure::new(failure.code, message)
+            Error::new(failure.code, message)
         })?;
-        let script = Arc::new(script);
-        state.running = Some(Arc::clone(&script));
-        Ok(script)
+        Ok(Arc::new(script))
     }
 
-    /// Fails if the resource was terminated since `generation` or is in hang mode.
-    fn check_may_call(&self, state: &State, entry: ScriptEntryPoint, generation: u64) -> Result<(), Failure> {
-        if state.terminations != generation {
-            return Err(Failure::stopped());
-        }
-        let Some(hung_in) = state.hung_in else { return Ok(()) };
+    fn check_hang_mode(&self, entry: ScriptEntryPoint) -> Result {
+        let Some(hung_in) = self.state().hung_in else { return Ok(()) };
         let failure = self.hang_mode_failure(entry, hung_in);
         self.instance.context.log().error(&failure.message);
         Err(failure)
     }
 
-    fn launch_options(&self, entry: ScriptEntryPoint) -> Result<LaunchOptions, Failure> {
-        let script = self.instance.context.properties().text("ScriptFilepath");
+    fn launch_options(&self, settings: &Settings, entry: ScriptEntryPoint) -> Result<LaunchOptions> {
+        let script = settings.script_filepath.clone();
         if !Path::new(&script).is_file() {
-            return Err(Failure::new(
+            return Err(Error::new(
                 win32::ERROR_FILE_NOT_FOUND,
                 format!(
                     "the script `{script}` does not exist on node {}; set ScriptFilepath to an executable file",
@@ -429,18 +398,16 @@ impl GenericScript {
             keeps_orphans: true,
             spares_daemons: false,
             directory: None,
-            environment: self.environment(),
+            environment: self.environment(settings),
         })
     }
 
-    fn environment(&self) -> BTreeMap<String, String> {
-        let properties = self.instance.context.properties();
-        let declared =
-            Self::PROPERTIES.iter().map(|property| (property.name().to_owned(), properties.text(property.name())));
-        let unknown = properties.unknown().into_iter().map(|(name, value)| (name, value_to_text(&value)));
+    fn environment(&self, settings: &Settings) -> BTreeMap<String, String> {
+        let declared = std::iter::once((Settings::SCRIPT_FILEPATH.name(), settings.script_filepath.clone()));
+        let unknown = settings.others.iter().map(|(name, value)| (name.as_str(), value_to_text(value)));
         let mut environment: BTreeMap<String, String> = declared
             .chain(unknown)
-            .flat_map(|(name, value)| variable_names(&name).map(|variable| (variable, value.clone())))
+            .flat_map(|(name, value)| variable_names(name).map(|variable| (variable, value.clone())))
             .collect();
         environment.insert("RESOURCE_NAME".into(), self.instance.name().to_owned());
         environment
@@ -456,8 +423,8 @@ impl GenericScript {
         Duration::from_millis(u64::from(timeout_ms))
     }
 
-    fn hang_mode_failure(&self, requested: ScriptEntryPoint, hung_in: ScriptEntryPoint) -> Failure {
-        Failure::new(
+    fn hang_mode_failure(&self, requested: ScriptEntryPoint, hung_in: ScriptEntryPoint) -> Error {
+        Error::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
                 "{} of generic script {} is refused (event 1233: {0}; {2}) because {2} hung before; bring the resource online again",
@@ -474,10 +441,10 @@ impl GenericScript {
 }
 
 /// Converts the result of a script function. Only LooksAlive and IsAlive are required to exist.
-fn check_result(script: &str, entry: ScriptEntryPoint, result: FunctionResult) -> Result<(), Failure> {
+fn check_result(script: &str, entry: ScriptEntryPoint, result: FunctionResult) -> Result {
     let failed = |text: String| {
         let text = format!("{} of the script {script}: {text}", entry.name());
-        Err(Failure::new(win32::ERROR_RESOURCE_FAILED, text))
+        Err(Error::new(win32::ERROR_RESOURCE_FAILED, text))
     };
     match (result, entry) {
         (FunctionResult::Done, _) => Ok(()),

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceType};
+use resapi::{Context, Error, Properties, ResourceType, Result, Worker};
 
 use crate::environment;
 use crate::process::command_line;
 use crate::process::guarded_application::LaunchOptions;
-use crate::process::resource_program::Program;
+use crate::process::resource_program::{Program, RunningProgram};
 use crate::process::service_unit;
 use crate::resource_instance::Instance;
 
@@ -33,54 +33,54 @@ pub fn is_windows_service(shared_dir: &Path, service_name: &str) -> bool {
     !service_name.is_empty() && service_unit::find_unit(shared_dir, service_name).is_none()
 }
 
-impl ResourceType for GenericService {
-    const NAME: &'static str = "Generic Service";
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("ServiceName").required().help("The service that the resource starts and stops."),
-        Property::text("StartupParameters"),
-        Property::number("UseNetworkName", 0).range(0, 1),
-    ];
+/// The private properties.
+#[derive(Properties)]
+pub struct Settings {
+    /// The service that the resource starts and stops.
+    service_name: String,
+    #[property(default = "")]
+    startup_parameters: String,
+    #[property(default = false)]
+    use_network_name: bool,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+impl ResourceType for GenericService {
+    const NAME: &str = "Generic Service";
+    type Properties = Settings;
+    type Running = RunningProgram;
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let program = Program::new(&instance, "service");
         Ok(GenericService { instance, program })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let launch = self.launch_options()?;
-        self.program.start(&launch, progress, |failure| {
-            let (name, program, code) = (self.service_name(), &launch.command[0], failure.code);
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
+        let launch = self.launch_options(&settings)?;
+        self.program.start(&launch, cx, |failure| {
+            let (name, program, code) = (&settings.service_name, &launch.command[0], failure.code);
             let text =
                 format!("the service {name} could not be started (event 1041: {code}): {program}: {}", failure.message);
-            Failure::new(code, text)
+            Error::new(code, text)
         })
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.program.check()
+    fn is_alive(&self, program: &mut RunningProgram, _: &Context) -> Result {
+        program.check()
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        self.program.stop(STOP_TIMEOUT, progress)
-    }
-
-    fn terminate(&self) {
-        self.program.kill();
+    fn offline(&self, program: RunningProgram, cx: &Worker) -> Result {
+        program.stop(STOP_TIMEOUT, cx)
     }
 }
 
 impl GenericService {
-    fn service_name(&self) -> String {
-        self.instance.context.properties().text("ServiceName")
-    }
-
-    fn launch_options(&self) -> Result<LaunchOptions, Failure> {
-        let (name, shared_dir) = (self.service_name(), &self.instance.env.shared_dir);
+    fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
+        let (name, shared_dir) = (&settings.service_name, &self.instance.env.shared_dir);
         let open_failure = |code: u32, reason: String| {
-            Failure::new(code, format!("the service {name} could not be opened (event 1040: {code}): {reason}"))
+            Error::new(code, format!("the service {name} could not be opened (event 1040: {code}): {reason}"))
         };
-        let file = service_unit::find_unit(shared_dir, &name).ok_or_else(|| {
+        let file = service_unit::find_unit(shared_dir, name).ok_or_else(|| {
             let missing = environment::services_dir(shared_dir).join(format!("{name}.service"));
             let reason = format!(
                 "{} is missing; write it as a unit of systemd, with the program as ExecStart. A service of Windows needs Wine",
@@ -89,20 +89,20 @@ impl GenericService {
             open_failure(win32::ERROR_SERVICE_DOES_NOT_EXIST, reason)
         })?;
         let with_context =
-            |failure: Failure| open_failure(failure.code, format!("{}: {}", file.display(), failure.message));
+            |failure: Error| open_failure(failure.code.get(), format!("{}: {}", file.display(), failure.message));
         let text = std::fs::read_to_string(&file).map_err(|error| with_context(error.into()))?;
         let service = service_unit::parse_unit(&text).map_err(with_context)?;
         if !service.ignored_keys.is_empty() {
             let keys = service.ignored_keys.join(", ");
             self.instance.context.log().info(format_args!("{}: {keys} have no effect here", file.display()));
         }
-        let properties = self.instance.context.properties();
+
         let mut environment = service.environment;
-        if properties.number("UseNetworkName") == 1 {
+        if settings.use_network_name {
             let name = self.instance.network_name();
             environment.extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
-        let full_line = format!("{} {}", service.command, properties.text("StartupParameters"));
+        let full_line = format!("{} {}", service.command, settings.startup_parameters);
         let command = command_line::split(&full_line, |_| None).map_err(with_context)?;
         Ok(LaunchOptions { directory: service.directory, environment, ..self.program.launch_options(command) })
     }

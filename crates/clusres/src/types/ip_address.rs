@@ -4,7 +4,8 @@
 //! machine can each have their own (see [`crate::network::managed_address`]).
 
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceClass, ResourceType, Value};
+use resapi::properties::FileTime;
+use resapi::{Context, Error, Properties, PropertyValue, ResourceClass, ResourceType, Result, Worker};
 
 use crate::network::managed_address::ManagedAddress;
 use crate::network::subnet::Subnet;
@@ -12,66 +13,82 @@ use crate::resource_instance::Instance;
 
 /// An IP Address resource.
 pub struct IpAddress {
-    address: ManagedAddress,
+    instance: Instance,
+}
+
+#[derive(PropertyValue)]
+enum Netbios {
+    Off = 0,
+    On = 1,
+    Adapter = 2,
+}
+
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<IpAddress>)]
+pub struct Settings {
+    /// The IPv4 address that moves with the group.
+    address: String,
+    /// Such as 255.255.255.0. An address in 127.0.0.0/8 needs none.
+    #[property(default = "")]
+    subnet_mask: String,
+    /// The cluster network of the address. Without it, the one whose subnet has the address.
+    _network: Option<String>,
+    /// Whether the address has NetBIOS, or takes that from its adapter.
+    #[property(name = "EnableNetBIOS", default = 1, range = 0..=2)]
+    _enable_netbios: Netbios,
+    #[property(default = false)]
+    enable_dhcp: bool,
+    #[property(default = false)]
+    _override_address_match: bool,
+    #[property(default = 0)]
+    probe_port: u16,
+    #[property(default = 0)]
+    _probe_failure_threshold: u32,
+    // What Windows Server 2022 reports for an address without a lease, in its order.
+    #[property(read_only)]
+    _lease_obtained_time: FileTime,
+    #[property(read_only)]
+    _lease_expires_time: FileTime,
+    #[property(default = "255.255.255.255", read_only)]
+    _dhcp_server: String,
+    #[property(default = "0.0.0.0", read_only)]
+    _dhcp_address: String,
+    #[property(default = "255.0.0.0", read_only)]
+    _dhcp_subnet_mask: String,
+    // Wolfden extension: the interface for an address outside of 127.0.0.0/8; empty = the one that is in its
+    // network.
+    #[property(default = "")]
+    interface: String,
 }
 
 impl ResourceType for IpAddress {
-    const NAME: &'static str = "IP Address";
+    const NAME: &str = "IP Address";
     const CLASS: ResourceClass = ResourceClass::Network;
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Address").required().help("The IPv4 address that moves with the group."),
-        Property::text("SubnetMask").help("Such as 255.255.255.0. An address in 127.0.0.0/8 needs none."),
-        Property::text("Network")
-            .help("The cluster network of the address. Without it, the one whose subnet has the address."),
-        Property::number("EnableNetBIOS", 1)
-            .range(0, 2)
-            .named_values(&[(0, "off"), (1, "on"), (2, "adapter")])
-            .help("Whether the address has NetBIOS, or takes that from its adapter."),
-        Property::number("EnableDhcp", 0).range(0, 1),
-        Property::number("OverrideAddressMatch", 0).range(0, 1),
-        Property::number("ProbePort", 0).range(0, 65_535),
-        Property::number("ProbeFailureThreshold", 0),
-        // What Windows Server 2022 reports for an address without a lease, in its order.
-        Property::file_time("LeaseObtainedTime").read_only(),
-        Property::file_time("LeaseExpiresTime").read_only(),
-        Property::text("DhcpServer").or("255.255.255.255").read_only(),
-        Property::text("DhcpAddress").or("0.0.0.0").read_only(),
-        Property::text("DhcpSubnetMask").or("255.0.0.0").read_only(),
-        // Wolfden extension: the interface for an address outside of 127.0.0.0/8; empty = the one that is in its
-        // network.
-        Property::text("Interface"),
-    ];
+    type Properties = Settings;
+    type Running = ManagedAddress;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(IpAddress { address: ManagedAddress::new(Instance::open(context)?) })
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(IpAddress { instance: Instance::open(cx)? })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let properties = self.address.instance.context.properties();
-        if properties.number("EnableDhcp") == 1 {
-            return Err(Failure::new(
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
+        if settings.enable_dhcp {
+            return Err(Error::new(
                 win32::ERROR_NOT_SUPPORTED,
                 "no lease can be obtained (event 1240): DHCP is not emulated; set EnableDhcp to 0 and Address to an address",
             ));
         }
-        let subnet = Subnet::parse(&properties.text("Address"), &properties.text("SubnetMask"))?;
-        self.address.acquire(subnet, properties.number("ProbePort"), progress)
+        let subnet = Subnet::parse(&settings.address, &settings.subnet_mask)?;
+        ManagedAddress::acquire(&self.instance, subnet, &settings.interface, settings.probe_port, cx)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.address.check()
+    fn is_alive(&self, address: &mut ManagedAddress, _: &Context) -> Result {
+        address.check()
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.address.release();
+    fn offline(&self, address: ManagedAddress, _: &Worker) -> Result {
+        drop(address);
         Ok(())
-    }
-
-    fn terminate(&self) {
-        self.address.release();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
     }
 }

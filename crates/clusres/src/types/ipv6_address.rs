@@ -5,7 +5,7 @@
 //! [`crate::network::managed_address`]); `Interface` set to `lo` makes it a further loopback address. Adding one needs
 //! root or a private network namespace.
 
-use resapi::{Context, Failure, Progress, Property, ResourceClass, ResourceType, Value};
+use resapi::{Context, Properties, ResourceClass, ResourceType, Result, Worker};
 
 use crate::network::managed_address::ManagedAddress;
 use crate::network::subnet::Subnet;
@@ -13,44 +13,44 @@ use crate::resource_instance::Instance;
 
 /// An IPv6 Address resource.
 pub struct Ipv6Address {
-    address: ManagedAddress,
+    instance: Instance,
+}
+
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<Ipv6Address>)]
+pub struct Settings {
+    /// The IPv6 address that moves with the group.
+    address: String,
+    _network: Option<String>,
+    #[property(default = 0, range = 0..=128)]
+    prefix_length: u32,
+    // Wolfden extension: the interface to which the address is added; empty = the one that is in its network.
+    #[property(default = "")]
+    interface: String,
 }
 
 impl ResourceType for Ipv6Address {
-    const NAME: &'static str = "IPv6 Address";
+    const NAME: &str = "IPv6 Address";
     const CLASS: ResourceClass = ResourceClass::Network;
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Address").required().help("The IPv6 address that moves with the group."),
-        Property::text("Network"),
-        Property::number("PrefixLength", 0).range(0, 128),
-        // Wolfden extension: the interface to which the address is added; empty = the one that is in its network.
-        Property::text("Interface"),
-    ];
+    type Properties = Settings;
+    type Running = ManagedAddress;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Ipv6Address { address: ManagedAddress::new(Instance::open(context)?) })
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(Ipv6Address { instance: Instance::open(cx)? })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        let properties = self.address.instance.context.properties();
-        let subnet = Subnet::parse_v6(&properties.text("Address"), properties.number("PrefixLength"))?;
-        self.address.acquire(subnet, 0, progress)
+    fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
+        let subnet = Subnet::parse_v6(&settings.address, settings.prefix_length)?;
+        ManagedAddress::acquire(&self.instance, subnet, &settings.interface, 0, cx)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.address.check()
+    fn is_alive(&self, address: &mut ManagedAddress, _: &Context) -> Result {
+        address.check()
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.address.release();
+    fn offline(&self, address: ManagedAddress, _: &Worker) -> Result {
+        drop(address);
         Ok(())
-    }
-
-    fn terminate(&self) {
-        self.address.release();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
     }
 }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, QuorumLost, ResourceClass, ResourceType, Value};
+use resapi::{Context, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Worker};
 use wolfden_os::atomic_files;
 
 use crate::environment;
@@ -30,57 +30,62 @@ pub struct LocalQuorum {
     device: QuorumDevice,
 }
 
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<LocalQuorum>)]
+pub struct Settings {
+    _path: Option<String>,
+    #[property(default = false)]
+    _debug: bool,
+}
+
 impl ResourceType for LocalQuorum {
-    const NAME: &'static str = "Local Quorum";
+    const NAME: &str = "Local Quorum";
     const CLASS: ResourceClass = ResourceClass::Storage;
     const QUORUM_CAPABLE: bool = true;
-    const PROPERTIES: &'static [Property] = &[Property::text("Path"), Property::number("Debug", 0).range(0, 1)];
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let quorum_device = QuorumDevice::new(&instance.env.node, &instance.context, "the local quorum was lost");
         Ok(LocalQuorum { instance, device: quorum_device })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.device.online(&self.instance.context, &self.reservation_store()?, TIMING, progress)
+    fn online(&self, _: Settings, cx: &Worker) -> Result {
+        self.device.online(&self.reservation_store()?, TIMING, cx)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         self.device.check(&self.reservation_store()?)
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         self.device.release()
     }
 
-    fn terminate(&self) {
+    fn terminate(&self, _: &Context) {
         self.device.release_or_warn();
     }
 
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
-    }
-
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
+    fn arbitrate(&self, _: Settings, lost: QuorumLost, _: &Context) -> Result {
         self.device.arbitrate(&self.reservation_store()?, TIMING, lost)
     }
 
-    fn release(&self) -> Result<(), Failure> {
+    fn release(&self, _: &Context) -> Result {
         self.device.release()
     }
 }
 
 impl LocalQuorum {
     /// The reservation store. The first node to call this becomes its permanent owner; it fails on all others.
-    fn reservation_store(&self) -> Result<ReservationStore, Failure> {
+    fn reservation_store(&self) -> Result<ReservationStore> {
         let Instance { context, env, .. } = &self.instance;
-        let path = Some(context.properties().text("Path")).filter(|path| !path.is_empty());
-        let path = path.unwrap_or_else(|| DEFAULT_PATH.to_owned());
+        let path = context.property(Settings::PATH)?.unwrap_or_else(|| DEFAULT_PATH.to_owned());
         let folder: PathBuf = shared_folder::open(&env.shared_dir, &path)
             .map_err(|error| {
                 let text = format!("{path} cannot hold the quorum: {error}; correct Path");
-                Failure::new(win32::ERROR_PATH_NOT_FOUND, text)
+                Error::new(win32::ERROR_PATH_NOT_FOUND, text)
             })?
             .join(environment::encode_file_name(self.instance.file_key()));
         wolfden_os::private_files::create_dir(&folder)?;
@@ -93,7 +98,7 @@ impl LocalQuorum {
             let text = format!(
                 "this quorum belongs to node {node} alone; a cluster with several nodes needs a Physical Disk or a File Share Witness"
             );
-            return Err(Failure::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text));
+            return Err(Error::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text));
         }
         Ok(ReservationStore::on_disk(&folder))
     }

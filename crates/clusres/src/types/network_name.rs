@@ -4,78 +4,98 @@
 //! [`crate::network::published_name`]).
 
 use resapi::codes::{control, win32};
-use resapi::{Context, Control, Failure, Progress, Property, Required, ResourceType, Value, providers};
+use resapi::{Context, Control, Error, Properties, Required, ResourceType, Result, Worker, providers};
 
 use crate::network::claim_records;
-use crate::network::published_name::PublishedName;
+use crate::network::published_name::{NameSettings, PublishedName};
 use crate::resource_instance::Instance;
 
 /// A Network Name resource.
 pub struct NetworkName {
-    name: PublishedName,
+    instance: Instance,
+}
+
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<NetworkName>)]
+pub struct Settings {
+    /// The name under which clients find the group.
+    name: String,
+    dns_name: Option<String>,
+    #[property(default = "")]
+    aliases: String,
+    /// How long clients may keep its DNS record.
+    #[property(name = "HostRecordTTL", default = 1200, unit = "s")]
+    host_record_ttl: u32,
+    #[property(name = "RegisterAllProvidersIP", default = false)]
+    _register_all_providers_ip: bool,
+    #[property(name = "PublishPTRRecords", default = false)]
+    _publish_ptr_records: bool,
+    #[property(default = false)]
+    _remap_pipe_names: bool,
+    #[property(name = "RequireDNS", default = false)]
+    _require_dns: bool,
+    #[property(name = "CreatingDC", read_only)]
+    _creating_dc: String,
+    #[property(read_only)]
+    _dns_suffix: String,
+    #[property(name = "ObjectGUID", read_only)]
+    _object_guid: String,
+    #[property(read_only)]
+    _resource_data: Vec<u8>,
+    #[property(name = "StatusDNS", default = u32::MAX, read_only)]
+    _status_dns: u32,
+    #[property(default = u32::MAX, read_only)]
+    _status_kerberos: u32,
+    #[property(name = "StatusNetBIOS", default = u32::MAX, read_only)]
+    _status_netbios: u32,
 }
 
 impl ResourceType for NetworkName {
-    const NAME: &'static str = "Network Name";
-    const REQUIRED_DEPENDENCIES: &'static [Required] = &[Required::Type("IP Address")];
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("Name").required().help("The name under which clients find the group."),
-        Property::text("DnsName"),
-        Property::text("Aliases"),
-        Property::number("HostRecordTTL", 1200).unit("s").help("How long clients may keep its DNS record."),
-        Property::number("RegisterAllProvidersIP", 0).range(0, 1),
-        Property::number("PublishPTRRecords", 0).range(0, 1),
-        Property::number("RemapPipeNames", 0).range(0, 1),
-        Property::number("RequireDNS", 0).range(0, 1),
-        Property::text("CreatingDC").read_only(),
-        Property::text("DnsSuffix").read_only(),
-        Property::text("ObjectGUID").read_only(),
-        Property::bytes("ResourceData").read_only(),
-        Property::number("StatusDNS", u32::MAX).read_only(),
-        Property::number("StatusKerberos", u32::MAX).read_only(),
-        Property::number("StatusNetBIOS", u32::MAX).read_only(),
-    ];
+    const NAME: &str = "Network Name";
+    const REQUIRED_DEPENDENCIES: &[Required] = &[Required::Type("IP Address")];
+    type Properties = Settings;
+    type Running = PublishedName;
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(NetworkName { name: PublishedName::new(Instance::open(context)?) })
+    fn open(cx: &Context) -> Result<Self> {
+        Ok(NetworkName { instance: Instance::open(cx)? })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.name.publish(self.addresses()?, &["StatusDNS", "StatusNetBIOS"], progress)
+    fn online(&self, settings: Settings, _: &Worker) -> Result<PublishedName> {
+        let Settings { name, dns_name, aliases, host_record_ttl, .. } = settings;
+        let settings = NameSettings { name, dns_name, aliases, host_record_ttl };
+        PublishedName::publish(
+            &self.instance,
+            settings,
+            self.addresses()?,
+            &[Settings::STATUS_DNS, Settings::STATUS_NETBIOS],
+        )
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        self.name.check(self.addresses()?)
+    fn is_alive(&self, name: &mut PublishedName, cx: &Context) -> Result {
+        name.check(self.addresses()?, cx)
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.name.withdraw();
+    fn offline(&self, name: PublishedName, _: &Worker) -> Result {
+        drop(name);
         Ok(())
     }
 
-    fn terminate(&self) {
-        self.name.withdraw();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
-    }
-
-    fn control(&self, code: u32, _input: &[u8]) -> Control {
+    fn resource_control(&self, name: Option<&mut PublishedName>, code: u32, _: &[u8], cx: &Context) -> Result<Control> {
         if code != control::CLUSCTL_RESOURCE_PROVIDER_STATE_CHANGE {
-            return Control::Default;
+            return Ok(Control::Default);
         }
-        match self.addresses().and_then(|addresses| self.name.update_addresses(addresses)) {
-            Ok(()) => Control::done(),
-            Err(failure) => Control::Refused(failure),
+        if let Some(name) = name {
+            name.update_addresses(self.addresses()?, cx)?;
         }
+        Ok(Control::done())
     }
 }
 
 impl NetworkName {
     /// The addresses of this name that are online on this node, in order.
-    fn addresses(&self) -> Result<Vec<String>, Failure> {
-        let instance = &self.name.instance;
+    fn addresses(&self) -> Result<Vec<String>> {
+        let instance = &self.instance;
         let references = instance.providers();
         let local: Vec<_> = claim_records::addresses(&instance.env.shared_dir)?
             .into_iter()
@@ -87,7 +107,7 @@ impl NetworkName {
             .map(|record| record.address.clone())
             .collect();
         if provided.is_empty() {
-            return Err(Failure::new(
+            return Err(Error::new(
                 win32::ERROR_DEPENDENCY_NOT_FOUND,
                 format!(
                     "no usable address for the name (event 1051): none of the IP Address resources that {} depends on is online on node \

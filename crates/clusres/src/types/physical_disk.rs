@@ -18,7 +18,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+
 use std::time::Duration;
 
 use cluster_api::Guid;
@@ -27,14 +27,14 @@ use resapi::codes::control::{
     CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
 use resapi::codes::win32;
-use resapi::{Context, Control, Failure, Progress, Property, QuorumLost, ResourceClass, ResourceType, Value};
+use resapi::{Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value, Worker};
 use wolfden_os::timed_calls::TimedCalls;
 
 use crate::resource_instance::Instance;
 use crate::storage::device::{self, DiskSelector};
 use crate::storage::disk_info::{self, DiskInfo};
 use crate::storage::drive_letter;
-use crate::storage::maintenance_mode::{self, MaintenanceMode};
+use crate::storage::maintenance_mode::MaintenanceMode;
 use crate::storage::quorum_device::QuorumDevice;
 use crate::storage::reservation_store::ReservationStore;
 use crate::storage::signature;
@@ -49,90 +49,109 @@ pub struct PhysicalDisk {
     device: Arc<QuorumDevice>,
     calls: TimedCalls,
     volume: Arc<Volume>,
-    is_online: AtomicBool,
+}
+
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = check_property)]
+pub struct Settings {
+    /// The folder that is the disk. A plain name is created among the cluster's shared disks.
+    #[property(default = "")]
+    disk_path: String,
+    #[property(default = 0)]
+    signature: u32,
+    #[property(default = 0)]
+    disk_signature: u32,
+    #[property(default = "")]
+    disk_id_guid: String,
+    /// How often the owner defends its reservation.
+    #[property(default = 3, range = 1..=u32::MAX, unit = "s")]
+    disk_arb_interval: u32,
+    #[property(default = true)]
+    _conditional_mount: bool,
+    #[property(default = 0, range = 0..=6)]
+    _disk_run_chk_dsk: u32,
+    #[property(default = false)]
+    _skip_chkdsk: bool,
+    #[property(default = 0, range = 0..=3, immediate)]
+    maintenance_mode: u32,
+    #[property(default = 1000, range = 1000..=60_000)]
+    _max_io_latency: u32,
+    #[property(default = 5000, range = 0..=5000)]
+    _disk_id_type: u32,
+    #[property(default = false)]
+    _disk_reload: bool,
+    #[property(default = 0, range = 0..=3)]
+    _csv_enforce_write_through: u32,
+    _disk_info: Vec<u8>,
+    _mount_volume_info: Vec<u8>,
+    _disk_unique_ids: Vec<u8>,
+    /// Its drive letter, such as F:.
+    #[property(default = "")]
+    drive: String,
+    #[property(read_only)]
+    _pool_id: String,
+    #[property(read_only)]
+    _virtual_disk_id: String,
+    #[property(read_only)]
+    _virtual_disk_name: String,
+    #[property(read_only)]
+    _virtual_disk_description: String,
+    // Wolfden extension: the defence interval in milliseconds instead of DiskArbInterval, for demonstrations; 0 =
+    // not set.
+    /// Unless 0, it takes the place of DiskArbInterval.
+    #[property(default = 0, range = 0..=600_000, unit = "ms")]
+    arbitration_interval_ms: u32,
 }
 
 impl ResourceType for PhysicalDisk {
-    const NAME: &'static str = "Physical Disk";
+    const NAME: &str = "Physical Disk";
     const CLASS: ResourceClass = ResourceClass::Storage;
     const QUORUM_CAPABLE: bool = true;
-    const PROPERTIES: &'static [Property] = &[
-        Property::text("DiskPath")
-            .help("The folder that is the disk. A plain name is created among the cluster's shared disks."),
-        Property::number("Signature", 0),
-        Property::number("DiskSignature", 0),
-        Property::text("DiskIdGuid"),
-        Property::number("DiskArbInterval", 3)
-            .range(1, u32::MAX)
-            .unit("s")
-            .help("How often the owner defends its reservation."),
-        Property::number("ConditionalMount", 1).range(0, 1),
-        Property::number("DiskRunChkDsk", 0).range(0, 6),
-        Property::number("SkipChkdsk", 0).range(0, 1),
-        Property::number(maintenance_mode::PROPERTY, 0).range(0, 3).immediate(),
-        Property::number("MaxIoLatency", 1000).range(1000, 60_000),
-        Property::number("DiskIdType", 5000).range(0, 5000),
-        Property::number("DiskReload", 0).range(0, 1),
-        Property::number("CsvEnforceWriteThrough", 0).range(0, 3),
-        Property::bytes("DiskInfo"),
-        Property::bytes("MountVolumeInfo"),
-        Property::bytes("DiskUniqueIds"),
-        Property::text("Drive").help("Its drive letter, such as F:."),
-        Property::text("PoolId").read_only(),
-        Property::text("VirtualDiskId").read_only(),
-        Property::text("VirtualDiskName").read_only(),
-        Property::text("VirtualDiskDescription").read_only(),
-        // Wolfden extension: the defence interval in milliseconds instead of DiskArbInterval, for demonstrations; 0 =
-        // not set.
-        Property::number("ArbitrationIntervalMs", 0)
-            .range(0, 600_000)
-            .unit("ms")
-            .help("Unless 0, it takes the place of DiskArbInterval."),
-    ];
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let quorum_device = QuorumDevice::new(
             &instance.env.node,
             &instance.context,
             "ownership of the disk was unexpectedly lost by this node (event 1038)",
         );
         let volume = Arc::new(Volume::new(&instance));
-        Ok(PhysicalDisk {
-            instance,
-            device: Arc::new(quorum_device),
-            calls: TimedCalls::new(),
-            volume,
-            is_online: AtomicBool::new(false),
-        })
+        Ok(PhysicalDisk { instance, device: Arc::new(quorum_device), calls: TimedCalls::new(), volume })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
+    fn online(&self, settings: Settings, cx: &Worker) -> Result {
         let disk = self.disk_folder()?;
         let folder = disk.clone();
-        signature::check(&self.instance, &disk, self.access(move || signature::read(&folder))?.as_deref())?;
+        signature::check(
+            &self.instance,
+            &settings.location(),
+            &disk,
+            self.access(move || signature::read(&folder))?.as_deref(),
+        )?;
         self.device.set_maintenance(MaintenanceMode::read(&self.instance.context) != MaintenanceMode::Off);
         let volume = Arc::clone(&self.volume);
         self.device.unmount_on_loss(move || volume.unmount());
-        self.device.online(&self.instance.context, &self.reservation_store()?, self.timing(), progress)?;
+        self.device.online(&self.reservation_store()?, settings.timing(), cx)?;
         if let Err(error) = fs::read_dir(&disk) {
             self.device.release_or_warn();
-            let failure = Failure::from(error);
+            let failure = Error::from(error);
             let (disk, code) = (disk.display(), failure.code);
             let message = format!("the volume {disk} cannot be accessed (event 1035: {code}): {}", failure.message);
-            return Err(Failure::new(failure.code, message));
+            return Err(Error::new(failure.code, message));
         }
         if MaintenanceMode::read(&self.instance.context).is_mounted()
-            && let Err(failure) = self.mount(&disk, || !progress.is_stop_requested())
+            && let Err(failure) = self.mount(&disk)
         {
-            self.terminate();
+            self.terminate(cx);
             return Err(failure);
         }
-        self.is_online.store(true, Ordering::SeqCst);
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         if self.device.is_in_maintenance() {
             return Ok(());
         }
@@ -140,41 +159,38 @@ impl ResourceType for PhysicalDisk {
         self.access(move || device.check(&store).and_then(|()| volume.check()))
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.is_online.store(false, Ordering::SeqCst);
+    fn offline(&self, _: (), _: &Worker) -> Result {
         // The monitor calls no Release for a storage resource that goes offline (reference 01.3).
         self.give_up(QuorumDevice::release)?
     }
 
-    fn terminate(&self) {
-        self.is_online.store(false, Ordering::SeqCst);
+    fn terminate(&self, _: &Context) {
         if let Err(failure) = self.give_up(QuorumDevice::release_or_warn) {
             self.instance.context.log().warning(&failure.message);
         }
     }
 
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        if name == maintenance_mode::PROPERTY && *value != Value::Dword(MaintenanceMode::Off as u32) {
-            self.check_not_quorum_resource()?;
+    fn validate_properties(&self, proposed: &Settings) -> Result {
+        // A mode that is already stored must not keep the quorum resource offline.
+        let harmless = [MaintenanceMode::Off, MaintenanceMode::read(&self.instance.context)];
+        if harmless.iter().any(|mode| *mode as u32 == proposed.maintenance_mode) {
+            return Ok(());
         }
-        if name == "DiskIdGuid" && matches!(value, Value::Sz(id) if !id.is_empty() && id.parse::<Guid>().is_err()) {
-            let text = "DiskIdGuid is a GUID: write the Id that `cluster disk list` shows";
-            return Err(Failure::new(win32::ERROR_INVALID_PARAMETER, text));
-        }
-        super::check_syntax(Self::NAME, name, value)
+        self.check_not_quorum_resource()
     }
 
-    fn property_changed(&self, name: &str) {
-        if name == maintenance_mode::PROPERTY {
-            self.apply_maintenance_mode();
-        }
+    fn properties_changed(&self, _: &mut (), _: Settings, _: &Context) {
+        self.apply_maintenance_mode();
     }
 
-    fn control(&self, code: u32, input: &[u8]) -> Control {
-        let result = match code {
-            CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE => self.set_maintenance_mode(input).map(|()| Control::done()),
+    fn resource_control(&self, running: Option<&mut ()>, code: u32, input: &[u8], _: &Context) -> Result<Control> {
+        let is_online = running.is_some();
+        match code {
+            CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE => {
+                self.set_maintenance_mode(input, is_online).map(|()| Control::done())
+            }
             CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE => self
-                .check_maintenance_is_possible()
+                .check_maintenance_is_possible(is_online)
                 .map(|()| Control::Done(MaintenanceMode::read(&self.instance.context).to_info())),
             CLUSCTL_RESOURCE_DELETE => {
                 let (mounts, key) = (self.instance.env.mounts(), self.instance.file_key().to_owned());
@@ -184,18 +200,17 @@ impl ResourceType for PhysicalDisk {
             }
             _ if disk_info::HANDLED_CODES.contains(&code) => self.disk_info().and_then(|info| {
                 let input = input.to_vec();
-                self.access(move || Ok(info.control(code, &input)))
+                self.access(move || info.control(code, &input))
             }),
             _ => Ok(Control::Default),
-        };
-        result.unwrap_or_else(Control::Refused)
+        }
     }
 
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
-        self.device.arbitrate(&self.reservation_store()?, self.timing(), lost)
+    fn arbitrate(&self, settings: Settings, lost: QuorumLost, _: &Context) -> Result {
+        self.device.arbitrate(&self.reservation_store()?, settings.timing(), lost)
     }
 
-    fn release(&self) -> Result<(), Failure> {
+    fn release(&self, _: &Context) -> Result {
         self.give_up(QuorumDevice::release)?
     }
 }
@@ -203,36 +218,38 @@ impl ResourceType for PhysicalDisk {
 /// Maintenance mode.
 impl PhysicalDisk {
     /// The mode can be ended in any state, since it outlasts an offline.
-    fn set_maintenance_mode(&self, input: &[u8]) -> Result<(), Failure> {
+    fn set_maintenance_mode(&self, input: &[u8], is_online: bool) -> Result {
         let mode = MaintenanceMode::parse(input)?;
         if mode != MaintenanceMode::Off {
-            self.check_maintenance_is_possible()?;
+            self.check_maintenance_is_possible(is_online)?;
         }
-        self.instance.context.properties().store(maintenance_mode::PROPERTY, Value::Dword(mode as u32))?;
-        self.apply_maintenance_mode();
+        self.instance.context.store(Settings::MAINTENANCE_MODE, mode as u32)?;
+        if is_online {
+            self.apply_maintenance_mode();
+        }
         Ok(())
     }
 
-    fn check_maintenance_is_possible(&self) -> Result<(), Failure> {
+    fn check_maintenance_is_possible(&self, is_online: bool) -> Result {
         self.check_not_quorum_resource()?;
-        if self.is_online.load(Ordering::SeqCst) {
+        if is_online {
             return Ok(());
         }
-        Err(Failure::new(win32::ERROR_INVALID_STATE, "the disk is not online: bring it online first"))
+        Err(Error::new(win32::ERROR_INVALID_STATE, "the disk is not online: bring it online first"))
     }
 
-    fn check_not_quorum_resource(&self) -> Result<(), Failure> {
+    fn check_not_quorum_resource(&self) -> Result {
         if !self.device.is_quorum_resource() {
             return Ok(());
         }
         let text = "the quorum resource has no maintenance mode: choose another witness first";
-        Err(Failure::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text))
+        Err(Error::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text))
     }
 
     /// Brings reservation and volume of an online disk in line with the mode that was just stored. A disk that is
     /// still away when the mode ends fails at its next defence or health check.
     fn apply_maintenance_mode(&self) {
-        if self.check_maintenance_is_possible().is_err() {
+        if self.device.is_quorum_resource() {
             return;
         }
         let context = &self.instance.context;
@@ -246,8 +263,7 @@ impl PhysicalDisk {
         if !mode.is_mounted() {
             self.volume.unmount();
         } else if self.device.reclaim()
-            && let Err(failure) =
-                self.disk_folder().and_then(|disk| self.mount(&disk, || self.is_online.load(Ordering::SeqCst)))
+            && let Err(failure) = self.disk_folder().and_then(|disk| self.mount(&disk))
         {
             context.log().warning(format_args!("the volume cannot be mounted: {}", failure.message));
         }
@@ -256,56 +272,58 @@ impl PhysicalDisk {
 }
 
 impl PhysicalDisk {
-    fn disk_info(&self) -> Result<DiskInfo, Failure> {
-        let properties = self.instance.context.properties();
-        let letter = drive_letter::parse_letter(&properties.text("Drive"))?;
+    /// The properties in effect. Controls need them while the disk is offline too.
+    fn settings(&self) -> Result<Settings> {
+        Settings::load(self.instance.context.stored())
+    }
+
+    fn disk_info(&self) -> Result<DiskInfo> {
+        let settings = self.settings()?;
+        let letter = drive_letter::parse_letter(&settings.drive)?;
         let folder = self.disk_folder()?;
         Ok(DiskInfo {
             mount_point: Some(self.instance.env.mounts().mount_point(&folder)),
             folder,
-            signature: self.selector().signature,
+            signature: settings.selector().signature,
             letter,
             shared_dir: self.instance.env.shared_dir.clone(),
         })
     }
 
-    fn selector(&self) -> DiskSelector {
-        let properties = self.instance.context.properties();
-        DiskSelector::read(|name| properties.text(name), |name| properties.number(name))
-    }
-
     /// The folder that backs the disk.
-    fn disk_folder(&self) -> Result<PathBuf, Failure> {
+    fn disk_folder(&self) -> Result<PathBuf> {
         let env = &self.instance.env;
-        let (shared_dir, selector) = (env.shared_dir.clone(), self.selector());
+        let (shared_dir, selector) = (env.shared_dir.clone(), self.settings()?.selector());
         let find = move || device::disk_folder(&shared_dir, &selector);
         let result = env.storage_path().check().and_then(|()| self.access(find));
         result.map_err(|failure| {
             let text = format!("the disk of {} was not found (event 1034): {}", self.instance.name(), failure.message);
-            Failure::new(failure.code, text)
+            Error::new(failure.code, text)
         })
     }
 
-    /// Mounts the volume, unless the disk has been lost or `is_wanted` says no. From then on it is the
+    /// Mounts the volume, unless the disk has been lost. From then on it is the
     /// resource's disk, also if it was replaced during maintenance.
-    fn mount(&self, disk: &Path, is_wanted: impl FnOnce() -> bool) -> Result<(), Failure> {
-        let letter = drive_letter::parse_letter(&self.instance.context.properties().text("Drive"))?;
+    fn mount(&self, disk: &Path) -> Result {
+        let settings = self.settings()?;
+        let letter = drive_letter::parse_letter(&settings.drive)?;
         let folder = disk.to_owned();
-        signature::record(&self.instance.context, &self.access(move || signature::read_or_create(&folder))?)?;
-        self.volume.mount(disk, letter, || is_wanted() && self.device.is_held())
+        signature::record(
+            &self.instance.context,
+            &settings.location(),
+            &self.access(move || signature::read_or_create(&folder))?,
+        )?;
+        self.volume.mount(disk, letter, || self.device.is_held())
     }
 
     /// Uses the disk, but does not wait for one that hangs.
-    fn access<T: Send + 'static>(
-        &self,
-        access: impl FnOnce() -> Result<T, Failure> + Send + 'static,
-    ) -> Result<T, Failure> {
+    fn access<T: Send + 'static>(&self, access: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
         self.calls.call(IO_TIMEOUT, access).map_err(|error| self.access_failure(error))?
     }
 
     /// Unmounts the volume and calls `release`. On a disk that hangs both finish when it answers again, and until then it
     /// does not come online here; its reservation runs out meanwhile.
-    fn give_up<T: Send + 'static>(&self, release: fn(&QuorumDevice) -> T) -> Result<T, Failure> {
+    fn give_up<T: Send + 'static>(&self, release: fn(&QuorumDevice) -> T) -> Result<T> {
         let (device, volume) = (Arc::clone(&self.device), Arc::clone(&self.volume));
         let give_up = move || {
             volume.unmount();
@@ -318,24 +336,46 @@ impl PhysicalDisk {
         }
     }
 
-    fn access_failure(&self, error: io::Error) -> Failure {
+    fn access_failure(&self, error: io::Error) -> Error {
         if error.kind() != io::ErrorKind::TimedOut {
             return error.into();
         }
         let (node, seconds) = (&self.instance.env.node, IO_TIMEOUT.as_secs());
         let text =
             format!("the disk hangs on {node}: no answer within {seconds} s; check its file server and the way there");
-        Failure::new(win32::ERROR_SEM_TIMEOUT, text)
+        Error::new(win32::ERROR_SEM_TIMEOUT, text)
     }
 
-    fn reservation_store(&self) -> Result<ReservationStore, Failure> {
+    fn reservation_store(&self) -> Result<ReservationStore> {
         Ok(ReservationStore::on_disk(&self.disk_folder()?).with_storage_path(self.instance.env.storage_path()))
+    }
+}
+
+fn check_property(name: &str, value: &Value) -> Result {
+    if name == "DiskIdGuid" && matches!(value, Value::Sz(id) if !id.is_empty() && id.parse::<Guid>().is_err()) {
+        let text = "DiskIdGuid is a GUID: write the Id that `cluster disk list` shows";
+        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
+    }
+    super::check_syntax::<PhysicalDisk>(name, value)
+}
+
+impl Settings {
+    fn selector(&self) -> DiskSelector {
+        let signature = if self.signature == 0 { self.disk_signature } else { self.signature };
+        DiskSelector { path: self.disk_path.clone(), signature, id: self.disk_id_guid.clone() }
+    }
+
+    /// The properties that select the disk, as the text that is recorded with its signature.
+    fn location(&self) -> String {
+        if self.disk_path.is_empty() {
+            return format!("{}/{}{}", self.signature, self.disk_signature, self.disk_id_guid);
+        }
+        self.disk_path.clone()
     }
 
     fn timing(&self) -> ArbitrationTiming {
-        let properties = self.instance.context.properties();
-        let interval_ms = match properties.number("ArbitrationIntervalMs") {
-            0 => u64::from(properties.number("DiskArbInterval")) * 1000,
+        let interval_ms = match self.arbitration_interval_ms {
+            0 => u64::from(self.disk_arb_interval) * 1000,
             interval_ms => u64::from(interval_ms),
         };
         ArbitrationTiming { interval_ms, min_wait_ms: 0 }

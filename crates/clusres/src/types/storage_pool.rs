@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
-use resapi::{Context, Failure, Progress, Property, ResourceClass, ResourceType, Value};
+use resapi::{Context, Error, Properties, ResourceClass, ResourceType, Result, Worker};
 
 use crate::resource_instance::Instance;
 use crate::storage::quorum_device::QuorumDevice;
@@ -25,22 +25,34 @@ pub struct StoragePool {
     ownership: QuorumDevice,
 }
 
-impl ResourceType for StoragePool {
-    const NAME: &'static str = "Storage Pool";
-    const CLASS: ResourceClass = ResourceClass::Storage;
-    const PROPERTIES: &'static [Property] = &[
-        // Wolfden extension: the folder, below that of all disks; empty = one with the name of the resource.
-        Property::text("PoolPath"),
-        Property::number("Arbitrate", 0).range(0, 1),
-        Property::number("TotalCapacity", 0).read_only(),
-        Property::number("ConsumedCapacity", 0).read_only(),
-        Property::number("Health", 0).read_only(),
-        Property::number("State", 0).read_only(),
-        Property::text("Description").read_only(),
-    ];
+/// The private properties.
+#[derive(Properties)]
+#[properties(check = super::check_syntax::<StoragePool>)]
+pub struct Settings {
+    // Wolfden extension: the folder, below that of all disks; empty = one with the name of the resource.
+    _pool_path: Option<String>,
+    #[property(default = false)]
+    _arbitrate: bool,
+    #[property(read_only)]
+    _total_capacity: u32,
+    #[property(read_only)]
+    _consumed_capacity: u32,
+    #[property(read_only)]
+    _health: u32,
+    #[property(read_only)]
+    _state: u32,
+    #[property(read_only)]
+    _description: String,
+}
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        let instance = Instance::open(context)?;
+impl ResourceType for StoragePool {
+    const NAME: &str = "Storage Pool";
+    const CLASS: ResourceClass = ResourceClass::Storage;
+    type Properties = Settings;
+    type Running = ();
+
+    fn open(cx: &Context) -> Result<Self> {
+        let instance = Instance::open(cx)?;
         let ownership = QuorumDevice::new(
             &instance.env.node,
             &instance.context,
@@ -49,54 +61,49 @@ impl ResourceType for StoragePool {
         Ok(StoragePool { instance, ownership })
     }
 
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        self.ownership.online(&self.instance.context, &self.reservation_store()?, TIMING, progress)?;
+    fn online(&self, _: Settings, cx: &Worker) -> Result {
+        self.ownership.online(&self.reservation_store()?, TIMING, cx)?;
         if let Err(failure) = self.store_capacity() {
             self.instance.context.log().warning(format_args!("the capacity is not known: {}", failure.message));
         }
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         self.ownership.check(&self.reservation_store()?)
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         self.ownership.release()
     }
 
-    fn terminate(&self) {
+    fn terminate(&self, _: &Context) {
         self.ownership.release_or_warn();
-    }
-
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        super::check_syntax(Self::NAME, name, value)
     }
 }
 
 impl StoragePool {
-    fn folder(&self) -> Result<PathBuf, Failure> {
+    fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
         env.storage_path().check()?;
-        let path = Some(context.properties().text("PoolPath")).filter(|path| !path.is_empty());
-        let path = path.unwrap_or_else(|| self.instance.name().to_owned());
+        let path = context.property(Settings::POOL_PATH)?.unwrap_or_else(|| self.instance.name().to_owned());
         shared_folder::open_disk(&env.disks_dir(), &path).map_err(|error| {
             let text = format!("the pool {path} cannot be used: {error}; correct PoolPath");
-            Failure::new(win32::ERROR_PATH_NOT_FOUND, text)
+            Error::new(win32::ERROR_PATH_NOT_FOUND, text)
         })
     }
 
-    fn reservation_store(&self) -> Result<ReservationStore, Failure> {
+    fn reservation_store(&self) -> Result<ReservationStore> {
         Ok(ReservationStore::on_disk(&self.folder()?).with_storage_path(self.instance.env.storage_path()))
     }
 
-    fn store_capacity(&self) -> Result<(), Failure> {
+    fn store_capacity(&self) -> Result {
         let stats = rustix::fs::statvfs(&self.folder()?).map_err(std::io::Error::from)?;
-        let properties = self.instance.context.properties();
+
         let used = stats.f_blocks.saturating_sub(stats.f_bfree);
-        for (name, blocks) in [("TotalCapacity", stats.f_blocks), ("ConsumedCapacity", used)] {
+        for (key, blocks) in [(Settings::TOTAL_CAPACITY, stats.f_blocks), (Settings::CONSUMED_CAPACITY, used)] {
             let size = blocks.saturating_mul(stats.f_frsize) / MEBIBYTE;
-            properties.store(name, Value::Dword(u32::try_from(size).unwrap_or(u32::MAX)))?;
+            self.instance.context.store(key, u32::try_from(size).unwrap_or(u32::MAX))?;
         }
         Ok(())
     }

@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::progress::Worker;
-use crate::{Context, Failure};
+use crate::task::Task;
+use crate::{Context, Error, Result};
 
 thread_local! {
     /// Carries the stop request of the call or the defender that runs on this thread.
-    static WORKER: RefCell<Option<Arc<Worker>>> = const { RefCell::new(None) };
+    static WORKER: RefCell<Option<Arc<Task>>> = const { RefCell::new(None) };
 }
 
 /// The monotonic clock of this node. Clones are the same clock.
@@ -42,9 +42,10 @@ impl Clock {
     /// Waits for at least `duration`. Hold no `Mutex` meanwhile that other code of the resource needs.
     ///
     /// # Errors
-    /// [`Failure::stopped`], at once, when the `arbitrate`, `online`, `offline` or defender that calls it is to stop.
+    /// [`Error::cancelled`], at once, when the `arbitrate`, `online`, `offline`, health check or defender that
+    /// calls it is to stop.
     /// Pass it on with `?`.
-    pub fn sleep(&self, duration: Duration) -> Result<(), Failure> {
+    pub fn sleep(&self, duration: Duration) -> Result {
         self.context.arbitration().scheduler.iter().try_for_each(|scheduler| scheduler.check_thread())?;
         let worker = current_worker().unwrap_or_default();
         let started = self.now();
@@ -56,7 +57,7 @@ impl Clock {
                 return Ok(());
             }
         }
-        Err(Failure::stopped())
+        Err(Error::cancelled())
     }
 }
 
@@ -94,13 +95,13 @@ fn read_lab_clock() -> Option<Duration> {
 }
 
 /// Runs `body`, in which [`Clock::sleep`] ends when `worker` is asked to stop.
-pub(crate) fn interruptible<R>(worker: &Arc<Worker>, body: impl FnOnce() -> R) -> R {
+pub(crate) fn interruptible<R>(worker: &Arc<Task>, body: impl FnOnce() -> R) -> R {
     let outer = WORKER.replace(Some(Arc::clone(worker)));
     let result = body();
     WORKER.set(outer);
     result
 }
 
-pub(super) fn current_worker() -> Option<Arc<Worker>> {
+pub(super) fn current_worker() -> Option<Arc<Task>> {
     WORKER.with_borrow(Clone::clone)
 }

@@ -7,17 +7,17 @@ use cluster_api::simulation::Report;
 use super::clock::{current_worker, interruptible};
 use super::scheduler;
 use crate::ffi::catch_panic;
-use crate::progress::Worker;
-use crate::{Context, Failure, QuorumLost};
+use crate::task::Task;
+use crate::{Context, Error, QuorumLost, Result};
 
 #[derive(Debug, Default)]
 pub(super) struct Defence {
     /// The `arbitrate` that is running.
-    arbitration: Option<Arc<Worker>>,
+    arbitration: Option<Arc<Task>>,
     /// That of the last `arbitrate`, until the device is given up.
     lost: Option<QuorumLost>,
     /// Those that may still run. All but the last have been asked to stop.
-    defenders: Vec<Arc<Worker>>,
+    defenders: Vec<Arc<Task>>,
 }
 
 impl Context {
@@ -27,19 +27,19 @@ impl Context {
     /// `defend` loops, and waits with [`crate::Clock::sleep`]. When it returns an error or panics, the device is lost:
     /// the message is logged, [`QuorumLost`] is reported if the cluster has arbitrated, and the resource fails.
     ///
-    /// The defender is stopped and joined before `release` and `close`, and after `terminate` and a successful
+    /// The defender is stopped and joined before `release` and Close, and after `terminate` and a successful
     /// `offline`. What it returns once it is asked to stop is ignored.
     ///
     /// # Errors
-    /// [`Failure::stopped`] if the caller is to stop; the error of the system if it has no thread to spare.
-    pub fn start_defender(&self, defend: impl FnOnce() -> Result<(), Failure> + Send + 'static) -> Result<(), Failure> {
+    /// [`Error::cancelled`] if the caller is to stop; the error of the system if it has no thread to spare.
+    pub fn start_defender(&self, defend: impl FnOnce() -> Result + Send + 'static) -> Result {
         self.stop_defender();
         // Locked throughout: a Release either is seen here, or finds the new defender.
         let mut defence = self.defence();
         if current_worker().is_some_and(|caller| caller.is_stop_requested()) {
-            return Err(Failure::stopped());
+            return Err(Error::cancelled());
         }
-        let worker = Arc::new(Worker::default());
+        let worker = Arc::new(Task::default());
         let (context, own_worker) = (self.clone(), Arc::clone(&worker));
         worker.spawn("defender", move || context.run_defender(&own_worker, defend))?;
         defence.defenders.iter().for_each(|earlier| earlier.request_stop());
@@ -63,7 +63,7 @@ impl Context {
 
     /// Runs the type's `arbitrate` so that [`Context::abort_arbitration`] can end its waits.
     pub(crate) fn run_arbitration<R>(&self, lost: &QuorumLost, arbitrate: impl FnOnce() -> R) -> R {
-        let worker = Arc::new(Worker::default());
+        let worker = Arc::new(Task::default());
         {
             let mut defence = self.defence();
             (defence.arbitration, defence.lost) = (Some(Arc::clone(&worker)), Some(lost.clone()));
@@ -80,7 +80,7 @@ impl Context {
         defence.arbitration.iter().for_each(|arbitration| arbitration.request_stop());
     }
 
-    fn run_defender(&self, worker: &Arc<Worker>, defend: impl FnOnce() -> Result<(), Failure>) {
+    fn run_defender(&self, worker: &Arc<Task>, defend: impl FnOnce() -> Result) {
         let outcome = interruptible(worker, || catch_panic("the defender", defend)).and_then(|outcome| outcome);
         let was_stopped = worker.is_stop_requested();
         worker.request_stop();

@@ -7,7 +7,7 @@ use cluster_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_DATA, ERROR_INVALID_PA
 use cluster_api::device::{DeviceAnswer, DeviceRequest, Initiator, MAX_RECORD_BYTES, MAX_RECORDS};
 
 use super::real_device::{self, DeviceBackend};
-use crate::{Context, Failure};
+use crate::{Context, Error, Result};
 
 /// The device that all nodes share for one resource. Clones use the same connection.
 ///
@@ -42,7 +42,7 @@ impl Context {
 
 impl Device {
     /// The name of this node, and a number that no other instance of the resource has or had. Takes no time.
-    pub fn initiator(&self) -> Result<Initiator, Failure> {
+    pub fn initiator(&self) -> Result<Initiator> {
         match &self.context.arbitration().scheduler {
             Some(scheduler) => Ok(scheduler.initiator.clone()),
             None => Ok(self.backend()?.initiator().clone()),
@@ -51,98 +51,98 @@ impl Device {
 
     /// The text of a record; empty if it was never written.
     #[track_caller]
-    pub fn read(&self, record: &str) -> Result<String, Failure> {
+    pub fn read(&self, record: &str) -> Result<String> {
         self.text(DeviceRequest::Read { record: record.to_owned() })
     }
 
     /// Replaces the text of a record. Fails with 87 beyond 256 records or 4,096 bytes.
     #[track_caller]
-    pub fn write(&self, record: &str, text: &str) -> Result<(), Failure> {
+    pub fn write(&self, record: &str, text: &str) -> Result {
         self.is_done(DeviceRequest::Write { record: record.to_owned(), text: text.to_owned() }).map(drop)
     }
 
     /// Writes `text` if the record holds `expected`, and returns whether it did.
     #[track_caller]
-    pub fn compare_and_swap(&self, record: &str, expected: &str, text: &str) -> Result<bool, Failure> {
+    pub fn compare_and_swap(&self, record: &str, expected: &str, text: &str) -> Result<bool> {
         let (record, expected, text) = (record.to_owned(), expected.to_owned(), text.to_owned());
         self.is_done(DeviceRequest::CompareAndSwap { record, expected, text })
     }
 
     /// Takes or confirms the reservation; false if another node has it.
     #[track_caller]
-    pub fn reserve(&self) -> Result<bool, Failure> {
+    pub fn reserve(&self) -> Result<bool> {
         self.is_done(DeviceRequest::Reserve)
     }
 
     /// Gives up the reservation; false if this node did not have it.
     #[track_caller]
-    pub fn release(&self) -> Result<bool, Failure> {
+    pub fn release(&self) -> Result<bool> {
         self.is_done(DeviceRequest::Release)
     }
 
     /// Clears the reservation, whoever has it. The holder is not told.
     #[track_caller]
-    pub fn reset(&self) -> Result<(), Failure> {
+    pub fn reset(&self) -> Result {
         self.is_done(DeviceRequest::Reset).map(drop)
     }
 
     /// Takes the reservation from the node `holder`; false if a third node has it.
     #[track_caller]
-    pub fn preempt(&self, holder: &str) -> Result<bool, Failure> {
+    pub fn preempt(&self, holder: &str) -> Result<bool> {
         self.is_done(DeviceRequest::Preempt { holder: holder.to_owned() })
     }
 
     /// The node that has the reservation.
     #[track_caller]
-    pub fn reservation(&self) -> Result<Option<String>, Failure> {
+    pub fn reservation(&self) -> Result<Option<String>> {
         Ok(Some(self.text(DeviceRequest::ReadReservation)?).filter(|node| !node.is_empty()))
     }
 
     /// Takes or confirms the lock; false if another connection has it.
     #[track_caller]
-    pub fn lock(&self) -> Result<bool, Failure> {
+    pub fn lock(&self) -> Result<bool> {
         self.is_done(DeviceRequest::Lock)
     }
 
     /// Gives up the lock; false if this connection did not have it.
     #[track_caller]
-    pub fn unlock(&self) -> Result<bool, Failure> {
+    pub fn unlock(&self) -> Result<bool> {
         self.is_done(DeviceRequest::Unlock)
     }
 
     /// Takes the lease, from the moment at which the request arrives; false while another's runs.
     #[track_caller]
-    pub fn acquire_lease(&self, duration: Duration) -> Result<bool, Failure> {
+    pub fn acquire_lease(&self, duration: Duration) -> Result<bool> {
         let duration_ms = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         self.is_done(DeviceRequest::AcquireLease { duration_ms })
     }
 
     /// Starts the lease's duration again, even if it has expired; false if another has had the lease since.
     #[track_caller]
-    pub fn renew_lease(&self) -> Result<bool, Failure> {
+    pub fn renew_lease(&self) -> Result<bool> {
         self.is_done(DeviceRequest::RenewLease)
     }
 
     /// Gives up the lease; false if the last one was not this connection's.
     #[track_caller]
-    pub fn release_lease(&self) -> Result<bool, Failure> {
+    pub fn release_lease(&self) -> Result<bool> {
         self.is_done(DeviceRequest::ReleaseLease)
     }
 
     #[track_caller]
-    fn text(&self, request: DeviceRequest) -> Result<String, Failure> {
+    fn text(&self, request: DeviceRequest) -> Result<String> {
         let answer = self.request(request)?;
         let DeviceAnswer::Text(text) = answer else { return Err(unexpected(&answer)) };
         Ok(text)
     }
 
     #[track_caller]
-    fn is_done(&self, request: DeviceRequest) -> Result<bool, Failure> {
+    fn is_done(&self, request: DeviceRequest) -> Result<bool> {
         match self.request(request)? {
             DeviceAnswer::Done => Ok(true),
             DeviceAnswer::Refused => Ok(false),
-            DeviceAnswer::Conflict(node) => Err(Failure::new(ERROR_BUSY, format!("{node} holds the device"))),
-            DeviceAnswer::Full => Err(Failure::new(
+            DeviceAnswer::Conflict(node) => Err(Error::new(ERROR_BUSY, format!("{node} holds the device"))),
+            DeviceAnswer::Full => Err(Error::new(
                 ERROR_INVALID_PARAMETER,
                 format!("a device holds at most {MAX_RECORDS} records of {MAX_RECORD_BYTES} bytes"),
             )),
@@ -151,14 +151,14 @@ impl Device {
     }
 
     #[track_caller]
-    fn request(&self, request: DeviceRequest) -> Result<DeviceAnswer, Failure> {
+    fn request(&self, request: DeviceRequest) -> Result<DeviceAnswer> {
         match &self.context.arbitration().scheduler {
             Some(scheduler) => scheduler.request(request),
             None => self.backend()?.request(&request),
         }
     }
 
-    fn backend(&self) -> Result<Arc<dyn DeviceBackend>, Failure> {
+    fn backend(&self) -> Result<Arc<dyn DeviceBackend>> {
         let mut connection = self.context.arbitration().connection.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(backend) = &*connection {
             return Ok(Arc::clone(backend));
@@ -167,6 +167,6 @@ impl Device {
     }
 }
 
-fn unexpected(answer: &DeviceAnswer) -> Failure {
-    Failure::new(ERROR_INVALID_DATA, format!("the device gave an answer that does not fit the request: {answer}"))
+fn unexpected(answer: &DeviceAnswer) -> Error {
+    Error::new(ERROR_INVALID_DATA, format!("the device gave an answer that does not fit the request: {answer}"))
 }

@@ -16,7 +16,7 @@ use cluster_api::device::{CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, In
 use cluster_api::fields::Fields;
 
 use super::real_device::DeviceBackend;
-use crate::Failure;
+use crate::{Error, Result};
 
 /// How many versions stay in the folder.
 const VERSIONS_KEPT: u64 = 16;
@@ -56,7 +56,7 @@ impl FolderDevice {
     }
 
     /// The newest version and its number; `None` if it was removed before it could be read.
-    fn read(&self) -> Result<Option<(u64, DeviceState)>, Failure> {
+    fn read(&self) -> Result<Option<(u64, DeviceState)>> {
         let Some(version) = self.versions()?.into_iter().max() else { return Ok(Some((0, DeviceState::default()))) };
         let path = self.version_file(version);
         let text = match fs::read_to_string(&path) {
@@ -65,13 +65,13 @@ impl FolderDevice {
         };
         let state = DeviceState::decode(&text).ok_or_else(|| {
             let text = format!("the device is damaged; remove {} if no node uses it", path.display());
-            Failure::new(ERROR_INVALID_DATA, text)
+            Error::new(ERROR_INVALID_DATA, text)
         })?;
         Ok(Some((version, state)))
     }
 
     /// Publishes `state` as this version; false if another node was faster.
-    fn publish(&self, version: u64, state: &DeviceState) -> Result<bool, Failure> {
+    fn publish(&self, version: u64, state: &DeviceState) -> Result<bool> {
         let draft = connection_file(&self.folder, self.initiator.connection, "draft");
         let linked = create_new(&draft)
             .and_then(|mut file| file.write_all(state.encode().as_bytes()))
@@ -84,7 +84,7 @@ impl FolderDevice {
         let versions = self.versions()?;
         // If this process stood still for long, it cannot tell whether the number had been used and removed before.
         if versions.iter().any(|other| *other >= version + VERSIONS_KEPT) {
-            return Err(Failure::new(ERROR_TIMEOUT, "the request took so long that its outcome is unknown"));
+            return Err(Error::new(ERROR_TIMEOUT, "the request took so long that its outcome is unknown"));
         }
         for old in versions.into_iter().filter(|old| old + VERSIONS_KEPT <= version) {
             let _ = fs::remove_file(self.version_file(old));
@@ -125,11 +125,11 @@ impl DeviceBackend for FolderDevice {
         &self.initiator
     }
 
-    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer, Failure> {
+    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer> {
         let mut was_cut = self.was_cut.lock().unwrap_or_else(PoisonError::into_inner);
         if is_cut(&self.run_dir) {
             *was_cut = true;
-            return Err(Failure::new(ERROR_NOT_READY, "the storage path of this node is cut"));
+            return Err(Error::new(ERROR_NOT_READY, "the storage path of this node is cut"));
         }
         for _ in 0..MAX_ATTEMPTS {
             let Some((version, before)) = self.read()? else { continue };
@@ -148,7 +148,7 @@ impl DeviceBackend for FolderDevice {
                 return Ok(answer);
             }
         }
-        Err(Failure::new(ERROR_NOT_READY, "the device keeps changing; too many nodes use it at once"))
+        Err(Error::new(ERROR_NOT_READY, "the device keeps changing; too many nodes use it at once"))
     }
 }
 

@@ -11,14 +11,14 @@ use cluster_api::codes::win32::ERROR_NOT_SUPPORTED;
 use cluster_api::device::{DeviceAnswer, DeviceRequest, DeviceState, Initiator};
 
 use super::folder_device::FolderDevice;
-use crate::{Context, Failure};
+use crate::{Context, Error, Result};
 
 /// One instance's connection to its device. Dropping it ends the connection.
 pub(super) trait DeviceBackend: Debug + Send + Sync {
     fn initiator(&self) -> &Initiator;
 
     /// Answers with [`DeviceState::apply`], atomically among all nodes.
-    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer, Failure>;
+    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer>;
 }
 
 /// Set by [`crate::testing`].
@@ -30,7 +30,7 @@ pub(crate) fn keep_devices_in_memory() {
 }
 
 /// Connects an instance, at its first request, to the device that has the name of its resource.
-pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>, Failure> {
+pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>> {
     static NEXT_CONNECTION: AtomicU64 = AtomicU64::new(1);
     if IS_IN_MEMORY.load(Ordering::Relaxed) {
         let connection = NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed);
@@ -45,14 +45,14 @@ pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>, Failu
 }
 
 /// An environment variable that the Cluster service gives its monitors.
-fn monitor_variable(name: &str) -> Result<String, Failure> {
+fn monitor_variable(name: &str) -> Result<String> {
     std::env::var(name).map_err(|error| {
         let text = format!("only Wolfden offers this device ({name}: {error}); elsewhere arbitrate on a real one");
-        Failure::new(ERROR_NOT_SUPPORTED, text)
+        Error::new(ERROR_NOT_SUPPORTED, text)
     })
 }
 
-fn monitor_folder(variable: &str) -> Result<PathBuf, Failure> {
+fn monitor_folder(variable: &str) -> Result<PathBuf> {
     let path = monitor_variable(variable)?;
     // Under Wine the computer's root is drive Z.
     Ok(if cfg!(windows) && path.starts_with('/') { format!("Z:{path}") } else { path }.into())
@@ -73,7 +73,7 @@ impl DeviceBackend for MemoryDevice {
         &self.initiator
     }
 
-    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer, Failure> {
+    fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer> {
         let mut devices = DEVICES.lock().unwrap_or_else(PoisonError::into_inner);
         let (origin, state) =
             devices.entry(self.resource.clone()).or_insert_with(|| (Instant::now(), DeviceState::default()));

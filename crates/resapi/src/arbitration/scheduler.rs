@@ -14,8 +14,8 @@ use cluster_api::codes::win32::{ERROR_NOT_READY, ERROR_TIMEOUT};
 use cluster_api::device::{DeviceAnswer, DeviceRequest, Initiator};
 use cluster_api::simulation::{Outcome, Report};
 
-use crate::Failure;
 use crate::ffi::simulation::voluntary_switches;
+use crate::{Error, Result};
 
 /// How much real time a turn may take before its thread is given up.
 const MAX_TURN: Duration = Duration::from_secs(30);
@@ -181,28 +181,28 @@ impl Scheduler {
     }
 
     #[track_caller]
-    pub(crate) fn request(&self, request: DeviceRequest) -> Result<DeviceAnswer, Failure> {
+    pub(crate) fn request(&self, request: DeviceRequest) -> Result<DeviceAnswer> {
         self.check_thread()?;
         self.count_call();
         let caller = Location::caller();
         let location = format!("{}:{}", caller.file(), caller.line());
         match self.wait(|wait| Some(Report::Requests { wait, request, location }), || false) {
             Some(Outcome::Answered { answer }) => Ok(answer),
-            Some(Outcome::TimedOut) => Err(Failure::new(ERROR_TIMEOUT, "the device did not answer")),
+            Some(Outcome::TimedOut) => Err(Error::new(ERROR_TIMEOUT, "the device did not answer")),
             Some(Outcome::Unreachable | Outcome::Elapsed) | None => {
-                Err(Failure::new(ERROR_NOT_READY, "the device cannot be reached"))
+                Err(Error::new(ERROR_NOT_READY, "the device cannot be reached"))
             }
         }
     }
 
     /// Fails, and tells the simulator, on a thread that it does not know.
-    pub(crate) fn check_thread(&self) -> Result<(), Failure> {
+    pub(crate) fn check_thread(&self) -> Result {
         if current().is_some_and(|current| std::ptr::eq(Arc::as_ptr(&current), self)) {
             return Ok(());
         }
         let text = "it uses its clock or device on a thread of its own. Start that with Context::start_defender.";
         self.report(Report::Escaped { text: text.to_owned() });
-        Err(Failure::stopped())
+        Err(Error::cancelled())
     }
 
     /// Unwinds a thread that loops without ever letting time pass.

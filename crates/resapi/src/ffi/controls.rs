@@ -11,7 +11,8 @@ use resapi_sys_mock::wide;
 
 use super::catch_panic;
 use super::type_descriptor::{DynResource, TypeDescriptor};
-use crate::{Control, Failure, Properties, Property, Required, ResourceClass};
+use crate::properties::{Property, Stored};
+use crate::{Control, Error, Required, ResourceClass, Result};
 
 /// Maximum number of properties in one SET or VALIDATE list.
 const MAX_PROPERTIES_PER_SET: usize = 1_000;
@@ -38,13 +39,12 @@ pub(super) fn code_name(code: u32) -> String {
     control::name(code).map_or_else(|| format!("{code:#010x}"), str::to_owned)
 }
 
-/// Converts the result of a type's own `control` or `type_control` method.
-pub(super) fn to_response(result: Control) -> Result<ControlResponse, Failure> {
+/// Converts the result of a type's `resource_control` or `resource_type_control`.
+pub(super) fn to_response(result: Control) -> ControlResponse {
     match result {
-        Control::Default => Ok(ControlResponse::from_code(ERROR_INVALID_FUNCTION)),
-        Control::Done(output) => Ok(ControlResponse::success(output)),
-        Control::Stored => Ok(ControlResponse::from_code(ERROR_RESOURCE_PROPERTIES_STORED)),
-        Control::Refused(failure) => Err(failure),
+        Control::Default => ControlResponse::from_code(ERROR_INVALID_FUNCTION),
+        Control::Done(output) => ControlResponse::success(output),
+        Control::Stored => ControlResponse::from_code(ERROR_RESOURCE_PROPERTIES_STORED),
     }
 }
 
@@ -52,11 +52,12 @@ pub(super) fn to_response(result: Control) -> Result<ControlResponse, Failure> {
 pub(super) fn resource_control(
     descriptor: &TypeDescriptor,
     resource: &dyn DynResource,
-    properties: &Properties,
+    properties: &Stored,
     is_in_service: bool,
+    on_immediate_change: impl FnOnce(),
     code: u32,
     input: &[u8],
-) -> Option<Result<ControlResponse, Failure>> {
+) -> Option<Result<ControlResponse>> {
     Some(match code {
         CLUSCTL_RESOURCE_UNKNOWN => Ok(ControlResponse::from_code(ERROR_SUCCESS)),
         CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES => enum_property_names(properties),
@@ -67,7 +68,9 @@ pub(super) fn resource_control(
             .load_current()
             .and_then(|current| validate_list(resource, &current, input))
             .map(|_changes| ControlResponse::from_code(ERROR_SUCCESS)),
-        CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES => set_properties(resource, properties, is_in_service, input),
+        CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES => {
+            set_properties(resource, properties, is_in_service, on_immediate_change, input)
+        }
         CLUSCTL_RESOURCE_GET_CLASS_INFO => Ok(class_info(descriptor.class)),
         CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES if !descriptor.required_dependencies.is_empty() => {
             Ok(required_dependencies(descriptor.required_dependencies))
@@ -89,21 +92,22 @@ pub(super) fn type_control(descriptor: &TypeDescriptor, code: u32, input: &[u8])
             required_dependencies(descriptor.required_dependencies)
         }
         _ => {
-            let response = catch_panic("type_control", || (descriptor.type_control)(code, input)).and_then(to_response);
+            let response =
+                catch_panic("type_control", || (descriptor.type_control)(code, input)).flatten().map(to_response);
             // There is no log without a resource, so only the code is returned.
-            response.unwrap_or_else(|failure| ControlResponse::from_code(failure.code))
+            response.unwrap_or_else(|failure| ControlResponse::from_code(failure.code.get()))
         }
     }
 }
 
-fn enum_property_names(properties: &Properties) -> Result<ControlResponse, Failure> {
+fn enum_property_names(properties: &Stored) -> Result<ControlResponse> {
     let current = properties.load_current()?;
     let mut names: Vec<_> = current.table().iter().map(|property| property.name.to_owned()).collect();
     names.extend(current.unknown().into_iter().map(|(name, _)| name));
     Ok(ControlResponse::success(wide::encode_multi_sz(names.iter().map(String::as_str))))
 }
 
-fn get_property_values(properties: &Properties, is_read_only: bool) -> Result<ControlResponse, Failure> {
+fn get_property_values(properties: &Stored, is_read_only: bool) -> Result<ControlResponse> {
     let current = properties.load_current()?;
     let table = current.table().iter().filter(|property| property.is_read_only == is_read_only);
     let mut list: Vec<_> =
@@ -123,17 +127,17 @@ fn property_formats(table: &[Property]) -> ControlResponse {
 /// Validates a complete property list against the stored `properties`, and returns its changes. `None` deletes a value.
 fn validate_list(
     resource: &dyn DynResource,
-    properties: &Properties,
+    properties: &Stored,
     input: &[u8],
-) -> Result<Vec<(String, Option<Value>)>, Failure> {
+) -> Result<Vec<(String, Option<Value>)>> {
     if input.is_empty() {
-        return Err(Failure::new(ERROR_INVALID_DATA, "the property list is missing: send one"));
+        return Err(Error::new(ERROR_INVALID_DATA, "the property list is missing: send one"));
     }
-    let malformed = |error: property_list::ListError| Failure::new(error.win32(), error.to_string());
+    let malformed = |error: property_list::ListError| Error::new(error.win32(), error.to_string());
     let list = property_list::parse(input).map_err(malformed)?;
     if list.len() > MAX_PROPERTIES_PER_SET {
         let message = format!("more than {MAX_PROPERTIES_PER_SET} properties in one list: send several lists");
-        return Err(Failure::new(ERROR_INVALID_DATA, message));
+        return Err(Error::new(ERROR_INVALID_DATA, message));
     }
     let mut changes = Vec::new();
     for item in list {
@@ -159,10 +163,11 @@ fn validate_list(
 /// Writes the values that differ. Returns 5024 if the resource will see them only at its next online.
 fn set_properties(
     resource: &dyn DynResource,
-    properties: &Properties,
+    properties: &Stored,
     is_in_service: bool,
+    on_immediate_change: impl FnOnce(),
     input: &[u8],
-) -> Result<ControlResponse, Failure> {
+) -> Result<ControlResponse> {
     let current = properties.load_current()?;
     let mut changes = validate_list(resource, &current, input)?;
     changes.retain(|(name, value)| current.get(name) != *value);
@@ -171,18 +176,22 @@ fn set_properties(
     }
     current.write(&changes)?;
     if !is_in_service {
-        // The resource is not running with the former values, so the getters may show the new ones at once.
+        // The resource is not running with the former values, so it may see the new ones at once.
         let _ = properties.refresh();
     }
     let mut needs_restart = false;
+    let mut has_immediate_change = false;
     for (name, value) in &changes {
         match properties.property(name).filter(|property| property.is_immediate) {
             Some(property) => {
                 properties.update_cached(property.name, value.as_ref());
-                resource.property_changed(property.name);
+                has_immediate_change = true;
             }
             None => needs_restart = is_in_service,
         }
+    }
+    if has_immediate_change {
+        on_immediate_change();
     }
     let code = if needs_restart { ERROR_RESOURCE_PROPERTIES_STORED } else { ERROR_SUCCESS };
     Ok(ControlResponse::from_code(code))

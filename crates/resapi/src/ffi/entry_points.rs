@@ -32,12 +32,12 @@ fn open_instance(
         let name = name.ok_or(ERROR_INVALID_PARAMETER)?;
         Instance::open(descriptor, name, key as usize, handle)
             .map(instance_table::insert)
-            .map_err(|failure| failure.code)
+            .map_err(|failure| failure.code.get())
     });
     let code = match opened {
         Ok(Ok(id)) => return id as RESID,
         Ok(Err(code)) => code,
-        Err(panic) => panic.code,
+        Err(panic) => panic.code.get(),
     };
     if let Some(host) = host() {
         host.set_last_error(code);

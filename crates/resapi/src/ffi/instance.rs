@@ -1,18 +1,17 @@
 //! One resource: its instance of the type, its workers, and what the ABI layer adds to every type.
 //!
 //! The 300 ms rule (reference 01.3) is enforced here: `Online` and `Offline` start a worker and return 997; the worker
-//! reports completion. Worker rules:
+//! reports completion. Task rules:
 //!
 //! 1. A worker first waits for its predecessor, so two never work on one resource.
-//! 2. `Terminate` asks the current worker to stop, terminates the resource, and waits for the worker. If that was in the
-//!    type's code, it may have started something since, so the resource is terminated once more.
+//! 2. Whatever `online` returns is kept, even after a stop request. Whoever made the request then finds it and stops it.
 //! 3. A worker that was asked to stop calls the type no more and reports nothing further: the monitor has moved on.
 //! 4. An Online that the monitor no longer awaits is undone by its worker: its Terminate may have come before it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_SUCCESS};
+use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{
     CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending,
     ClusterResourceOnline, ClusterResourceOnlinePending, LOG_ERROR, RESOURCE_HANDLE,
@@ -22,14 +21,13 @@ use super::catch_panic;
 use super::controls::{self, ControlResponse};
 use super::host::host;
 use super::monitor_callbacks::{Monitor, QuorumLost};
-use super::type_descriptor::{DynResource, TypeDescriptor};
+use super::type_descriptor::{DynResource, Running, TypeDescriptor};
 use crate::arbitration::interruptible;
-use crate::failure::DECLINE_FLAGS;
-use crate::progress::{Request, Worker};
-use crate::{Context, Failure, Progress, Properties, RegistryKey};
+use crate::error::DECLINE_FLAGS;
+use crate::properties::Stored;
+use crate::task::Task;
+use crate::{Context, Error, RegistryKey, Request, Result, Worker};
 
-/// How long `Terminate` waits for a worker before it calls the type.
-const QUICK_STOP: Duration = Duration::from_millis(50);
 /// How long `Terminate` waits for a worker before it says so in the log.
 const SLOW_STOP: Duration = Duration::from_millis(2_000);
 
@@ -41,17 +39,27 @@ pub(super) struct Instance {
     context: Context,
     handle: RESOURCE_HANDLE,
     state: Mutex<InstanceState>,
+    /// Locked while a health check or a control borrows `Running`. A worker takes `Running` out instead, because the
+    /// simulator must be able to wait for a worker.
+    slot: Mutex<Slot>,
+}
+
+#[derive(Default)]
+struct Slot {
+    running: Option<Running>,
+    /// An immediate property has changed, and `running` does not know yet.
+    has_pending_change: bool,
 }
 
 /// The state of the resource, as far as the ABI layer knows.
 #[derive(Default)]
 struct InstanceState {
     /// The latest worker, whether or not it has finished.
-    worker: Option<Arc<Worker>>,
+    worker: Option<Arc<Task>>,
     /// Anything but offline: properties that are set now take effect at the next online.
     is_in_service: bool,
-    /// A worker is in the type's `online` or `offline`.
-    is_in_transition: bool,
+    /// The latest Terminate, whether or not it has finished.
+    termination: Option<Arc<Task>>,
 }
 
 /// The state change that a worker performs.
@@ -84,14 +92,14 @@ impl Instance {
         name: String,
         key: usize,
         handle: RESOURCE_HANDLE,
-    ) -> Result<Arc<Instance>, Failure> {
+    ) -> Result<Arc<Instance>> {
         let monitor = Monitor::new(handle);
         let host = host();
         let key = host.filter(|_| key != 0).map(|host| RegistryKey::duplicate(host, key)).transpose();
         let key = key.inspect_err(|failure| monitor.log(LOG_ERROR, &format!("Open failed: {failure}")))?;
-        let properties = Properties::new(descriptor.properties, descriptor.accepts_unknown, key.clone());
+        let properties = Stored::new(descriptor.properties, descriptor.accepts_unknown, key.clone());
         let context = Context::new(name, descriptor.name, monitor, properties, key, host);
-        if let Err(failure) = context.properties().refresh() {
+        if let Err(failure) = context.stored().refresh() {
             // Not a reason to refuse the instance: it must stay possible to correct the property.
             context.log().warning(format_args!("opened with defaults: {failure}"));
         }
@@ -99,10 +107,7 @@ impl Instance {
     }
 
     /// Creates an instance for the simulator, on a thread of its scheduler. The type is asked about the properties.
-    pub(super) fn open_simulated(
-        descriptor: &'static TypeDescriptor,
-        properties: Properties,
-    ) -> Result<Arc<Instance>, Failure> {
+    pub(super) fn open_simulated(descriptor: &'static TypeDescriptor, properties: Stored) -> Result<Arc<Instance>> {
         let name = descriptor.name;
         let context = Context::new(name.to_owned(), name, Monitor::SIMULATED, properties.clone(), None, None);
         let instance = Self::create(descriptor, context)?;
@@ -115,13 +120,18 @@ impl Instance {
         Ok(instance)
     }
 
-    fn create(descriptor: &'static TypeDescriptor, context: Context) -> Result<Arc<Instance>, Failure> {
+    fn create(descriptor: &'static TypeDescriptor, context: Context) -> Result<Arc<Instance>> {
         let handle = context.monitor().handle();
-        let opened = catch_panic("Open", || (descriptor.open)(context.clone())).and_then(|opened| opened);
+        let opened = catch_panic("Open", || (descriptor.open)(&context)).flatten();
         match opened {
-            Ok(resource) => {
-                Ok(Arc::new(Self { resource: Some(resource), descriptor, context, handle, state: Mutex::default() }))
-            }
+            Ok(resource) => Ok(Arc::new(Self {
+                resource: Some(resource),
+                descriptor,
+                context,
+                handle,
+                state: Mutex::default(),
+                slot: Mutex::default(),
+            })),
             Err(failure) => {
                 context.log().error(format_args!("Open failed: {failure}"));
                 Err(failure)
@@ -138,19 +148,19 @@ impl Instance {
     }
 
     /// Runs a fallible method of the type, catching panics; logs a failure and returns its code.
-    fn call_logged(&self, entry_point: &str, body: impl FnOnce(&dyn DynResource) -> Result<(), Failure>) -> u32 {
-        match catch_panic(entry_point, || body(self.resource())).and_then(|result| result) {
+    fn call_logged(&self, entry_point: &str, body: impl FnOnce(&dyn DynResource) -> Result) -> u32 {
+        match catch_panic(entry_point, || body(self.resource())).flatten() {
             Ok(()) => ERROR_SUCCESS,
             Err(failure) => {
                 self.context.log().error(format_args!("{entry_point} failed: {failure}"));
-                failure.code
+                failure.code.get()
             }
         }
     }
 
     /// Starts a worker. Returns ERROR_IO_PENDING (997), or 8 if no thread can be created.
     fn start_worker(self: Arc<Self>, transition: Transition, request: Request) -> u32 {
-        let worker = Arc::new(Worker::default());
+        let worker = Arc::new(Task::default());
         let predecessor = {
             let mut state = self.lock_state();
             state.is_in_service = true;
@@ -164,7 +174,7 @@ impl Instance {
             Transition::Offline => self.context.disarm_failure_notice(),
         }
         let (instance, thread_worker) = (Arc::clone(&self), Arc::clone(&worker));
-        // If the worker has the last reference to the instance, `close` runs before it counts as finished.
+        // If the worker has the last reference to the instance, the type is dropped before it counts as finished.
         let body = move || instance.run_transition(transition, &thread_worker, predecessor, request);
         match worker.spawn(&format!("{} {}", transition.name(), self.context.name()), body) {
             Ok(()) => ERROR_IO_PENDING,
@@ -179,17 +189,18 @@ impl Instance {
     fn run_transition(
         &self,
         transition: Transition,
-        worker: &Arc<Worker>,
-        predecessor: Option<Arc<Worker>>,
+        worker: &Arc<Task>,
+        predecessor: Option<Arc<Task>>,
         request: Request,
     ) {
-        let progress = Progress::new(Arc::clone(worker), self.context.monitor(), transition.pending_state(), request);
+        let cx = Worker::new(self.context.clone(), Arc::clone(worker), transition.pending_state(), request);
         if let Some(predecessor) = predecessor {
             predecessor.join(None);
         }
         let outcome = interruptible(worker, || match transition {
-            Transition::Online => self.bring_online(worker, &progress),
-            Transition::Offline => self.call_transition(worker, "offline", |resource| resource.offline(&progress)),
+            _ if worker.is_abandoned() => Err(Error::cancelled()),
+            Transition::Online => self.bring_online(&cx),
+            Transition::Offline => self.take_offline(&cx),
         });
         if worker.is_abandoned() {
             self.context.log().info(format_args!("{} was aborted: a stop was requested", transition.name()));
@@ -197,40 +208,78 @@ impl Instance {
             self.report_outcome(transition, worker, outcome);
         }
         if transition == Transition::Online && worker.is_dismissed() {
+            self.drop_running();
             self.call_terminate();
         }
     }
 
-    fn bring_online(&self, worker: &Worker, progress: &Progress) -> Result<(), Failure> {
-        let properties = self.context.properties();
-        properties.refresh()?;
-        properties.check_required()?;
-        catch_panic("validate_properties", || self.resource().validate_properties(properties))??;
-        self.call_transition(worker, "online", |resource| resource.online(progress))
+    fn bring_online(&self, cx: &Worker) -> Result {
+        // An Online request for a resource that is running restarts it.
+        self.drop_running();
+        self.context.stored().refresh()?;
+        self.context.stored().check_required()?;
+        cx.check_cancelled()?;
+        let running = catch_panic("online", || self.resource().online(cx))??;
+        self.keep_running(running);
+        Ok(())
     }
 
-    /// Calls the type's `online` or `offline`, unless the worker was abandoned. `Terminate` abandons first and reads
-    /// `is_in_transition` then, so it either prevents the call or knows of it.
-    fn call_transition(
-        &self,
-        worker: &Worker,
-        method: &str,
-        body: impl FnOnce(&dyn DynResource) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
-        {
-            let mut state = self.lock_state();
-            if worker.is_abandoned() {
-                return Err(Failure::stopped());
+    fn take_offline(&self, cx: &Worker) -> Result {
+        let running = self.lock_slot().running.take();
+        let Some(mut running) = running else {
+            return catch_panic("terminate", || self.resource().terminate(cx));
+        };
+        catch_panic("offline", || match self.resource().before_offline(&mut running, cx) {
+            Ok(()) => self.resource().offline(running, cx),
+            Err(decline) => {
+                self.keep_running(running);
+                Err(decline.into_error())
             }
-            state.is_in_transition = true;
+        })?
+    }
+
+    fn lock_slot(&self) -> MutexGuard<'_, Slot> {
+        self.slot.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn keep_running(&self, running: Running) {
+        self.lock_slot().running = Some(running);
+        self.deliver_pending_change();
+    }
+
+    /// Waits for a call that has borrowed `Running`, and drops it.
+    fn drop_running(&self) {
+        let slot = std::mem::take(&mut *self.lock_slot());
+        if let Err(failure) = catch_panic("drop", || drop(slot)) {
+            self.context.log().severe(failure);
         }
-        let outcome = catch_panic(method, || body(self.resource())).and_then(|result| result);
-        self.lock_state().is_in_transition = false;
-        outcome
+    }
+
+    /// Lends `Running` to a call, if the resource is online. A panic may leave it inconsistent, and so fails the resource.
+    fn with_running<R>(&self, method: &str, body: impl FnOnce(Option<&mut Running>) -> Result<R>) -> Result<R> {
+        let mut slot = self.lock_slot();
+        let Some(running) = &mut slot.running else {
+            drop(slot);
+            return body(None);
+        };
+        let outcome = interruptible(&self.context.scope().task(), || catch_panic(method, || body(Some(running))));
+        drop(slot);
+        outcome.inspect_err(|panic| self.context.fail(panic))?
+    }
+
+    fn deliver_pending_change(&self) {
+        let mut slot = self.lock_slot();
+        let Slot { running: Some(running), has_pending_change: true } = &mut *slot else { return };
+        let outcome = catch_panic("properties_changed", || self.resource().properties_changed(running, &self.context));
+        slot.has_pending_change = false;
+        drop(slot);
+        if let Err(failure) = outcome.flatten() {
+            self.context.fail(failure);
+        }
     }
 
     /// Sends the final report. Unless the resource is online then, the monitor's response changes nothing.
-    fn report_outcome(&self, transition: Transition, worker: &Worker, outcome: Result<(), Failure>) {
+    fn report_outcome(&self, transition: Transition, worker: &Task, outcome: Result) {
         let (monitor, checkpoint) = (self.context.monitor(), worker.next_checkpoint());
         match (transition, outcome) {
             (Transition::Online, Ok(())) => {
@@ -242,7 +291,7 @@ impl Instance {
             (Transition::Offline, Ok(())) => {
                 self.context.abort_arbitration();
                 self.context.stop_defender();
-                self.context.children().kill_all();
+                self.context.scope().run_cleanups();
                 self.lock_state().is_in_service = false;
                 monitor.report(ClusterResourceOffline, checkpoint, 0);
             }
@@ -261,11 +310,11 @@ impl Instance {
 
     fn call_terminate(&self) {
         self.context.abort_arbitration();
-        if let Err(failure) = catch_panic("terminate", || self.resource().terminate()) {
+        if let Err(failure) = catch_panic("terminate", || self.resource().terminate(&self.context)) {
             self.context.log().severe(format_args!("Terminate failed: {failure}"));
         }
         self.context.stop_defender();
-        self.context.children().kill_all();
+        self.context.scope().run_cleanups();
     }
 
     /// The final state and failure event of a successful online; Failed if a failure was signalled meanwhile.
@@ -316,44 +365,48 @@ impl Instance {
         self.descriptor.slow_controls.contains(&code)
     }
 
+    /// The four steps that [`crate::ResourceType`] describes.
     pub(super) fn terminate(&self) {
+        // Terminate may overlap itself, and neither call may return before the resource has stopped.
+        let termination = Arc::new(Task::default());
+        let earlier = self.lock_state().termination.replace(Arc::clone(&termination));
+        if let Some(earlier) = earlier {
+            earlier.join(None);
+        }
+
         let worker = self.lock_state().worker.clone();
         if let Some(worker) = &worker {
             worker.abandon();
         }
         self.context.disarm_failure_notice();
-        // Most workers stop when asked, and are then not overlapped at all.
-        let is_in_transition = || self.lock_state().is_in_transition;
-        if let Some(worker) = worker.as_ref().filter(|_| is_in_transition()) {
-            worker.join(Some(QUICK_STOP));
-        }
-        let was_in_transition = is_in_transition();
-        self.call_terminate();
+        self.context.abort_arbitration();
+        let scope = self.context.scope();
+        scope.cancel();
+        scope.run_cleanups();
+
         // No limit of our own: to return would tell the cluster that the resource may start elsewhere. The monitor's
         // DeadlockTimeout ends the wait, and the process with it.
         if let Some(worker) = worker.filter(|worker| !worker.join(Some(SLOW_STOP))) {
-            self.context.log().warning(
-                "Terminate waits for the type's online or offline to return: make them check Progress::is_stop_requested",
-            );
+            self.context.log().warning("Terminate is waiting for online or offline to return: wait with Worker::sleep, or add a guard that unblocks it");
             worker.join(None);
         }
-        if was_in_transition {
-            self.call_terminate();
-        }
+        self.drop_running();
+
+        // The type's `terminate` may run programs, which need guards.
+        scope.reopen();
+        self.call_terminate();
         self.lock_state().is_in_service = false;
+        termination.mark_finished();
     }
 
     pub(super) fn looks_alive(&self) -> bool {
         if self.context.failure_reason().is_some() {
             return false;
         }
-        match catch_panic("looks_alive", || self.resource().looks_alive()) {
-            Ok(looks_alive) => looks_alive,
-            Err(failure) => {
-                self.context.log().error(failure);
-                false
-            }
-        }
+        let result = self.with_running("LooksAlive", |running| {
+            Ok(running.is_some_and(|running| self.resource().looks_alive(running, &self.context)))
+        });
+        result.unwrap_or(false)
     }
 
     pub(super) fn is_alive(&self) -> bool {
@@ -362,36 +415,60 @@ impl Instance {
             self.context.log().error(format_args!("IsAlive failed: {reason}"));
             return false;
         }
-        self.call_logged("IsAlive", |resource| resource.is_alive()) == ERROR_SUCCESS
+        let check = |resource: &dyn DynResource| {
+            self.with_running("IsAlive", |running| match running {
+                Some(running) => resource.is_alive(running, &self.context),
+                None => Err(Error::new(ERROR_RESOURCE_NOT_ONLINE, "the resource is not online")),
+            })
+        };
+        self.call_logged("IsAlive", check) == ERROR_SUCCESS
     }
 
     pub(super) fn arbitrate(&self, lost: QuorumLost) -> u32 {
         // Other nodes may have set the properties since this one opened the resource, which was never online here.
         let is_in_service = self.lock_state().is_in_service;
-        if let Err(failure) = if is_in_service { Ok(()) } else { self.context.properties().refresh() } {
+        if let Err(failure) = if is_in_service { Ok(()) } else { self.context.stored().refresh() } {
             self.context.log().warning(format_args!("Arbitrate continues with the previous properties: {failure}"));
         }
-        self.context
-            .run_arbitration(&lost, || self.call_logged("Arbitrate", |resource| resource.arbitrate(lost.clone())))
+        self.context.run_arbitration(&lost, || {
+            self.call_logged("Arbitrate", |resource| resource.arbitrate(lost.clone(), &self.context))
+        })
     }
 
     pub(super) fn release(&self) -> u32 {
         self.context.abort_arbitration();
         self.context.stop_defender();
-        self.call_logged("Release", |resource| resource.release())
+        self.call_logged("Release", |resource| resource.release(&self.context))
     }
 
     pub(super) fn control(&self, code: u32, input: &[u8]) -> ControlResponse {
         let is_in_service = self.lock_state().is_in_service;
-        let (resource, properties) = (self.resource(), self.context.properties());
-        let respond = || {
-            controls::resource_control(self.descriptor, resource, properties, is_in_service, code, input)
-                .unwrap_or_else(|| resource.control(code, input))
+        let (resource, properties) = (self.resource(), self.context.stored());
+        let on_immediate_change = || {
+            self.lock_slot().has_pending_change = true;
+            self.deliver_pending_change();
         };
-        let response = catch_panic("control", respond).and_then(|response| response);
+        let ask_type = |running: Option<&mut Running>| {
+            resource.control(running, code, input, &self.context).map(controls::to_response)
+        };
+        let respond = || match controls::resource_control(
+            self.descriptor,
+            resource,
+            properties,
+            is_in_service,
+            on_immediate_change,
+            code,
+            input,
+        ) {
+            Some(response) => response,
+            // A slow control must not delay health checks or Terminate.
+            None if self.is_slow(code) => ask_type(None),
+            None => self.with_running("control", ask_type),
+        };
+        let response = catch_panic("control", respond).flatten();
         response.unwrap_or_else(|failure| {
             self.context.log().warning(format_args!("control code {} refused: {failure}", controls::code_name(code)));
-            ControlResponse::from_code(failure.code)
+            ControlResponse::from_code(failure.code.get())
         })
     }
 
@@ -405,18 +482,19 @@ impl Instance {
         } else if let Some(worker) = worker {
             worker.join(None);
         }
-        // The last reference calls `ResourceType::close`.
+        // The last reference drops the type.
     }
 }
 
 impl Drop for Instance {
     fn drop(&mut self) {
         let Some(resource) = self.resource.take() else { return };
+        self.drop_running();
         self.context.stop_defender();
-        if let Err(failure) = catch_panic("close", || resource.close()) {
+        if let Err(failure) = catch_panic("drop", || drop(resource)) {
             self.context.log().error(failure);
         }
         self.context.disconnect_device();
-        self.context.children().kill_all();
+        self.context.scope().run_cleanups();
     }
 }

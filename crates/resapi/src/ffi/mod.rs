@@ -39,11 +39,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use cluster_api::codes::win32::ERROR_EXCEPTION_IN_RESOURCE_CALL;
 use cluster_api::simulation::Report;
 
-use crate::Failure;
 use crate::arbitration::scheduler;
+use crate::{Error, Result};
 
 /// Runs code of the resource type. A panic becomes failure 5930 with the text of the panic.
-pub(crate) fn catch_panic<R>(entry_point: &str, body: impl FnOnce() -> R) -> Result<R, Failure> {
+pub(crate) fn catch_panic<R>(entry_point: &str, body: impl FnOnce() -> R) -> Result<R> {
     catch_unwind(AssertUnwindSafe(body)).map_err(|panic| {
         let text = panic
             .downcast_ref::<&str>()
@@ -54,6 +54,6 @@ pub(crate) fn catch_panic<R>(entry_point: &str, body: impl FnOnce() -> R) -> Res
         let _ = catch_unwind(AssertUnwindSafe(|| drop(panic))).map_err(std::mem::forget);
         let text = format!("the resource type panicked in {entry_point}: {text}");
         scheduler::report(|| Report::Panicked { text: text.clone() });
-        Failure::new(ERROR_EXCEPTION_IN_RESOURCE_CALL, text)
+        Error::new(ERROR_EXCEPTION_IN_RESOURCE_CALL, text)
     })
 }

@@ -15,7 +15,7 @@ use resapi_sys_mock::abi::{
 };
 use resapi_sys_mock::wide;
 
-use crate::Failure;
+use crate::Error;
 use crate::arbitration::scheduler;
 
 /// The callbacks of the last `Startup` of this library; every monitor gives the same to each type.
@@ -111,8 +111,8 @@ impl Monitor {
     }
 
     /// Reports a state with the code and the flags of a failure, which a monitor of version 1 does not get.
-    pub(crate) fn report_failure(&self, state: CLUSTER_RESOURCE_STATE, checkpoint: u32, failure: &Failure) -> bool {
-        self.report_with(state, checkpoint, 0, failure.code, failure.flags)
+    pub(crate) fn report_failure(&self, state: CLUSTER_RESOURCE_STATE, checkpoint: u32, failure: &Error) -> bool {
+        self.report_with(state, checkpoint, 0, failure.code.get(), failure.flags)
     }
 
     /// Whether the monitor takes the flags of version 2.

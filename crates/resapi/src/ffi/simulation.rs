@@ -16,7 +16,8 @@ use super::instance::Instance;
 use super::monitor_callbacks::QuorumLost;
 use super::type_descriptor::TypeDescriptor;
 use crate::arbitration::scheduler::Scheduler;
-use crate::{Failure, Properties, Request, ResourceType, Value};
+use crate::properties::Stored;
+use crate::{Request, ResourceType, Result, Value};
 
 /// Receives the reply: the caller's context, and UTF-8 text that is valid during the call.
 pub type ReplyRoutine = unsafe extern "system" fn(context: *mut c_void, text: *const u8, length: usize);
@@ -122,8 +123,8 @@ fn open(
 }
 
 /// Lists are separated by commas.
-fn parse_properties(descriptor: &TypeDescriptor, values: &BTreeMap<String, String>) -> Result<Properties, Failure> {
-    let properties = Properties::new(descriptor.properties, descriptor.accepts_unknown, None);
+fn parse_properties(descriptor: &TypeDescriptor, values: &BTreeMap<String, String>) -> Result<Stored> {
+    let properties = Stored::new(descriptor.properties, descriptor.accepts_unknown, None);
     for (name, text) in values {
         let Some(property) = properties.property(name) else {
             properties.refuse_unknown(name)?;

@@ -18,29 +18,33 @@ use crate::sys::abi::{
 use crate::sys::wide;
 use crate::testing::callback_recorder::CallbackRecorder;
 use crate::testing::memory_host::{self, MemoryHost};
-use crate::{Context, Failure, Progress, ResourceType};
+use crate::{Context, ResourceType, Result, Worker};
 
 macro_rules! idle_type {
     ($type:ident, $name:literal, $is_quorum_capable:literal) => {
         struct $type;
 
         impl ResourceType for $type {
-            const NAME: &'static str = $name;
+            const NAME: &str = $name;
             const QUORUM_CAPABLE: bool = $is_quorum_capable;
+            type Properties = ();
+            type Running = ();
 
-            fn open(_: Context) -> Result<Self, Failure> {
+            fn open(_: &Context) -> Result<Self> {
                 Ok(Self)
             }
-            fn online(&self, _: &Progress) -> Result<(), Failure> {
+
+            fn online(&self, _: (), _: &Worker) -> Result {
                 Ok(())
             }
-            fn is_alive(&self) -> Result<(), Failure> {
+
+            fn is_alive(&self, _: &mut (), _: &Context) -> Result {
                 Ok(())
             }
-            fn offline(&self, _: &Progress) -> Result<(), Failure> {
+
+            fn offline(&self, _: (), _: &Worker) -> Result {
                 Ok(())
             }
-            fn terminate(&self) {}
         }
     };
 }
@@ -287,7 +291,7 @@ fn an_instance_without_host_and_callbacks_works() {
         assert_ne!(id, other, "every instance has a number of its own");
         functions.Close.unwrap()(other);
         assert_eq!(functions.IsAlive.unwrap()(other), 0);
-        assert_eq!(functions.IsAlive.unwrap()(id), 1);
+        assert_eq!(functions.Offline.unwrap()(other), ERROR_INVALID_HANDLE);
         let control = functions.ResourceControl.unwrap();
         let mut output = [0u8; 8];
         let mut returned = 0;

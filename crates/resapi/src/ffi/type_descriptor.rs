@@ -1,8 +1,10 @@
 //! A [`ResourceType`] as plain values, so that its ABI wrapper is compiled once and not for each type.
 
-use super::controls::{self, ControlResponse};
+use std::any::Any;
+
 use super::monitor_callbacks::QuorumLost;
-use crate::{Context, Control, Failure, Progress, Properties, Property, Required, ResourceClass, ResourceType, Value};
+use crate::properties::{Property, Stored};
+use crate::{Context, Control, Decline, Properties, Required, ResourceClass, ResourceType, Result, Value, Worker};
 
 /// The constants and functions of a type.
 pub(super) struct TypeDescriptor {
@@ -12,8 +14,8 @@ pub(super) struct TypeDescriptor {
     pub(super) class: ResourceClass,
     pub(super) required_dependencies: &'static [Required],
     pub(super) slow_controls: &'static [u32],
-    pub(super) open: fn(Context) -> Result<Box<dyn DynResource>, Failure>,
-    pub(super) type_control: fn(u32, &[u8]) -> Control,
+    pub(super) open: fn(&Context) -> Result<Box<dyn DynResource>>,
+    pub(super) type_control: fn(u32, &[u8]) -> Result<Control>,
 }
 
 impl TypeDescriptor {
@@ -21,80 +23,94 @@ impl TypeDescriptor {
         &const {
             TypeDescriptor {
                 name: T::NAME,
-                properties: T::PROPERTIES,
-                accepts_unknown: T::ACCEPTS_UNKNOWN_PROPERTIES,
+                properties: T::Properties::TABLE,
+                accepts_unknown: T::Properties::ACCEPTS_UNKNOWN,
                 class: T::CLASS,
                 required_dependencies: T::REQUIRED_DEPENDENCIES,
                 slow_controls: T::SLOW_CONTROLS,
                 open: |context| Ok(Box::new(T::open(context)?)),
-                type_control: T::type_control,
+                type_control: T::resource_type_control,
             }
         }
     }
 }
 
+/// The [`ResourceType::Running`] of any type.
+pub(super) type Running = Box<dyn Any + Send>;
+
 /// The methods of a [`ResourceType`] instance, in object-safe form.
 pub(super) trait DynResource: Send + Sync {
-    fn online(&self, progress: &Progress) -> Result<(), Failure>;
-    fn offline(&self, progress: &Progress) -> Result<(), Failure>;
-    fn terminate(&self);
-    fn looks_alive(&self) -> bool;
-    fn is_alive(&self) -> Result<(), Failure>;
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure>;
-    fn release(&self) -> Result<(), Failure>;
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure>;
-    fn validate_properties(&self, proposed: &Properties) -> Result<(), Failure>;
-    fn property_changed(&self, name: &str);
-    fn control(&self, code: u32, input: &[u8]) -> Result<ControlResponse, Failure>;
-    fn close(self: Box<Self>);
+    fn online(&self, cx: &Worker) -> Result<Running>;
+    fn looks_alive(&self, running: &mut Running, cx: &Context) -> bool;
+    fn is_alive(&self, running: &mut Running, cx: &Context) -> Result;
+    fn before_offline(&self, running: &mut Running, cx: &Worker) -> Result<(), Decline>;
+    fn offline(&self, running: Running, cx: &Worker) -> Result;
+    fn terminate(&self, cx: &Context);
+    fn arbitrate(&self, lost: QuorumLost, cx: &Context) -> Result;
+    fn release(&self, cx: &Context) -> Result;
+    fn validate_property(&self, name: &str, value: &Value) -> Result;
+    fn validate_properties(&self, proposed: &Stored) -> Result;
+    fn properties_changed(&self, running: &mut Running, cx: &Context) -> Result;
+    fn control(&self, running: Option<&mut Running>, code: u32, input: &[u8], cx: &Context) -> Result<Control>;
 }
 
 impl<T: ResourceType> DynResource for T {
-    fn online(&self, progress: &Progress) -> Result<(), Failure> {
-        ResourceType::online(self, progress)
+    fn online(&self, cx: &Worker) -> Result<Running> {
+        let properties = T::Properties::load(cx.stored())?;
+        T::validate_properties(self, &properties)?;
+        Ok(Box::new(T::online(self, properties, cx)?))
     }
 
-    fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-        ResourceType::offline(self, progress)
+    fn looks_alive(&self, running: &mut Running, cx: &Context) -> bool {
+        T::looks_alive(self, typed::<T>(running), cx)
     }
 
-    fn terminate(&self) {
-        ResourceType::terminate(self);
+    fn is_alive(&self, running: &mut Running, cx: &Context) -> Result {
+        T::is_alive(self, typed::<T>(running), cx)
     }
 
-    fn looks_alive(&self) -> bool {
-        ResourceType::looks_alive(self)
+    fn before_offline(&self, running: &mut Running, cx: &Worker) -> Result<(), Decline> {
+        T::before_offline(self, typed::<T>(running), cx)
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
-        ResourceType::is_alive(self)
+    fn offline(&self, running: Running, cx: &Worker) -> Result {
+        T::offline(self, *running.downcast().expect("this type's online made it"), cx)
     }
 
-    fn arbitrate(&self, lost: QuorumLost) -> Result<(), Failure> {
-        ResourceType::arbitrate(self, lost)
+    fn terminate(&self, cx: &Context) {
+        T::terminate(self, cx);
     }
 
-    fn release(&self) -> Result<(), Failure> {
-        ResourceType::release(self)
+    fn arbitrate(&self, lost: QuorumLost, cx: &Context) -> Result {
+        T::arbitrate(self, T::Properties::load(cx.stored())?, lost, cx)
     }
 
-    fn validate_property(&self, name: &str, value: &Value) -> Result<(), Failure> {
-        ResourceType::validate_property(self, name, value)
+    fn release(&self, cx: &Context) -> Result {
+        T::release(self, cx)
     }
 
-    fn validate_properties(&self, proposed: &Properties) -> Result<(), Failure> {
-        ResourceType::validate_properties(self, proposed)
+    fn validate_property(&self, name: &str, value: &Value) -> Result {
+        T::Properties::check(name, value)
     }
 
-    fn property_changed(&self, name: &str) {
-        ResourceType::property_changed(self, name);
+    fn validate_properties(&self, proposed: &Stored) -> Result {
+        match T::Properties::load(proposed) {
+            Ok(proposed) => T::validate_properties(self, &proposed),
+            // Properties can be set and corrected one at a time. Online reports what is still wrong.
+            Err(_) => Ok(()),
+        }
     }
 
-    fn control(&self, code: u32, input: &[u8]) -> Result<ControlResponse, Failure> {
-        controls::to_response(ResourceType::control(self, code, input))
+    fn properties_changed(&self, running: &mut Running, cx: &Context) -> Result {
+        T::properties_changed(self, typed::<T>(running), T::Properties::load(cx.stored())?, cx);
+        Ok(())
     }
 
-    fn close(self: Box<Self>) {
-        ResourceType::close(*self);
+    fn control(&self, running: Option<&mut Running>, code: u32, input: &[u8], cx: &Context) -> Result<Control> {
+        T::resource_control(self, running.map(typed::<T>), code, input, cx)
     }
+}
+
+fn typed<T: ResourceType>(running: &mut Running) -> &mut T::Running {
+    running.downcast_mut().expect("this type's online made it")
 }

@@ -1,34 +1,8 @@
 //! Child processes that belong to a resource, on Unix and on Windows.
 //!
 //! A [`Program`] says what to start, and can be run to its end. A [`Process`] is a server that runs while the resource is
-//! online. Whatever a resource has started here is killed, with its descendants, after `offline`, after `terminate`, at
-//! Close, and when the monitor dies; in a Wolfden cluster also when the node's lease ends.
-//!
-//! ```
-//! use std::time::Duration;
-//! use resapi::{Context, Failure, Process, Program, Progress, ResourceType};
-//!
-//! struct Web(Context, Process);
-//!
-//! impl ResourceType for Web {
-//!     const NAME: &'static str = "Web";
-//!
-//!     fn open(context: Context) -> Result<Self, Failure> {
-//!         Ok(Self(context.clone(), Process::new(&context)))
-//!     }
-//!     fn online(&self, progress: &Progress) -> Result<(), Failure> {
-//!         let server = Program::new("httpd").arg("-f").directory(self.0.disk_path()?).account("www-data");
-//!         self.1.start(&server, progress)
-//!     }
-//!     fn is_alive(&self) -> Result<(), Failure> {
-//!         self.1.check()
-//!     }
-//!     fn offline(&self, progress: &Progress) -> Result<(), Failure> {
-//!         self.1.stop(Duration::from_secs(30), progress)
-//!     }
-//!     fn terminate(&self) {}
-//! }
-//! ```
+//! online; the [crate's page](crate) has an example. Both are killed with their descendants when the resource is
+//! terminated or its monitor dies, and in a Wolfden cluster also when the node's lease ends.
 //!
 //! On Windows a program runs in a job object, and under the monitor's account only. Under Wolfden's monitor on Unix it runs
 //! under a guard. In tests without one, a descendant that leaves the process group is not found.
@@ -41,12 +15,12 @@ use std::fmt;
 use std::path::Path;
 
 pub use program::{Output, Program};
-pub(crate) use running::Children;
+
 pub use server::Process;
 
-use crate::Failure;
+use crate::Result;
 
-/// How a program is asked to stop. On Windows each is Ctrl+Break, and a program that cannot be sent that is killed.
+/// How a program is asked to stop. On Windows each is Ctrl+Break. See also [`Process::stop_with`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Signal {
     /// SIGTERM.
@@ -86,7 +60,7 @@ impl fmt::Display for Exit {
 }
 
 /// Gives a file or folder, but not what is in it, to an account and its primary group. Does nothing for `""`.
-pub fn change_owner(path: impl AsRef<Path>, account: &str) -> Result<(), Failure> {
+pub fn change_owner(path: impl AsRef<Path>, account: &str) -> Result {
     let path = path.as_ref();
     let result = if account.is_empty() { Ok(()) } else { crate::ffi::child::change_owner(path, account) };
     result.map_err(|failure| failure.prefixed(format_args!("{} cannot be given to {account}", path.display())))

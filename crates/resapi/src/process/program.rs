@@ -9,7 +9,7 @@ use cluster_api::codes::win32::ERROR_TIMEOUT;
 
 use super::running::Running;
 use super::{Exit, Signal};
-use crate::{Context, Failure, Progress};
+use crate::{Context, Error, Result, Worker};
 
 /// A program with its arguments. It inherits the monitor's environment, and reads nothing from standard input.
 #[derive(Clone, Debug, Default)]
@@ -76,28 +76,32 @@ impl Program {
         Self { stop_signal, ..self }
     }
 
-    /// Runs it to its end, in `online` or `offline`. Its output goes to the log, and checkpoints are reported, so it has no
-    /// time limit. Fails unless the exit code is 0; on a stop request it is killed.
-    pub fn run(&self, context: &Context, progress: &Progress) -> Result<(), Failure> {
-        if progress.is_stop_requested() {
-            return Err(Failure::stopped());
-        }
-        let running = Running::start(self, context, Some(context.log()), None)?;
-        match running.wait_with_progress(Duration::MAX, progress)? {
+    /// Runs the program to its end, in `online` or `offline`. Its output goes to the log, and checkpoints are reported.
+    ///
+    /// # Errors
+    /// 1067 unless the exit code is 0. The program is killed after `limit` (1460), or when the call is cancelled (995).
+    pub fn run(&self, limit: Duration, cx: &Worker) -> Result {
+        cx.check_cancelled()?;
+        let running = Running::start(self, cx, Some(cx.log()), None)?;
+        match running.wait_with_progress(limit, cx, || false)? {
             Some(exit) if exit.is_success() => Ok(()),
-            Some(_) | None => Err(running.failure()),
+            Some(_) => Err(running.failure()),
+            None => Err(self.timeout_error(limit)),
         }
     }
 
-    /// Runs it to its end and returns what it wrote, as for a health check; nothing is logged. Any exit code is `Ok`.
-    /// After `timeout` it is killed, and the result is 1460.
-    pub fn output(&self, context: &Context, timeout: Duration) -> Result<Output, Failure> {
-        let running = Running::start(self, context, None, None)?;
-        let Some(exit) = running.wait(timeout) else {
-            running.kill();
-            return Err(Failure::new(ERROR_TIMEOUT, format!("{} did not end within {timeout:?}", self.name())));
-        };
+    /// Runs the program to its end and returns what it wrote, as for a health check. Any exit code is `Ok`.
+    ///
+    /// # Errors
+    /// If the program cannot be started. After `limit` it is killed, and the code is 1460.
+    pub fn output(&self, limit: Duration, cx: &Context) -> Result<Output> {
+        let running = Running::start(self, cx, None, None)?;
+        let exit = running.wait(limit).ok_or_else(|| self.timeout_error(limit))?;
         Ok(Output { exit, text: running.text() })
+    }
+
+    fn timeout_error(&self, limit: Duration) -> Error {
+        Error::new(ERROR_TIMEOUT, format!("{} did not end within {limit:?}", self.name()))
     }
 
     /// The last part of its path, for messages.

@@ -11,7 +11,7 @@ use cluster_api::codes::win32::{ERROR_PATH_NOT_FOUND, ERROR_PROCESS_ABORTED};
 
 use super::{Exit, Program, Signal};
 use crate::ffi::child::{self, Control};
-use crate::{Context, Failure, FailureNotice, Log, Progress};
+use crate::{Context, Error, FailureNotice, Guard, Log, Result, ResultExt, Worker};
 
 /// Longer lines are split in the log, where an entry holds 500 characters.
 const MAX_LOGGED_CHARS: usize = 400;
@@ -19,15 +19,12 @@ const MAX_LOGGED_CHARS: usize = 400;
 const MAX_KEPT_BYTES: usize = 64 * 1024;
 /// How long the rest of the output is waited for. A descendant that has escaped may keep the pipe open for ever.
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often a wait looks for a stop request.
-const STOP_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// The bounds on how often a wait checks its condition.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(10);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The programs of one resource that may still run.
-#[derive(Debug, Default)]
-pub(crate) struct Children(Mutex<Vec<Running>>);
-
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Running {
     shared: Arc<Shared>,
     control: Arc<Control>,
@@ -54,45 +51,31 @@ struct State {
     waiter: Option<JoinHandle<()>>,
 }
 
-impl Children {
-    /// Kills all, and returns when they are gone.
-    pub(crate) fn kill_all(&self) {
-        // A copy: a concurrent call has to wait for them too.
-        let all = self.lock().clone();
-        all.iter().for_each(Running::kill);
-        self.lock().retain(|running| running.exit().is_none());
-    }
-
-    fn add(&self, running: Running) {
-        let mut all = self.lock();
-        all.retain(|running| running.wait(Duration::ZERO).is_none());
-        all.push(running);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Running>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Running {
-    /// Starts a program for a resource, with its output going to `log`.
+    /// Starts a program for a resource, with its output going to `log`. The guard kills it, with a warning.
     pub(super) fn start(
         program: &Program,
-        context: &Context,
+        cx: &Context,
         log: Option<Log>,
         notice: Option<FailureNotice>,
-    ) -> Result<Running, Failure> {
-        let running = Running::spawn(program, log, notice);
+    ) -> Result<Guard<Running>> {
         let path = program.path.to_string_lossy();
-        let running = running.map_err(|failure| failure.prefixed(format_args!("{path} cannot be started")))?;
-        context.children().add(running.clone());
-        Ok(running)
+        let running = Running::spawn(program, log, notice).context(format_args!("{path} cannot be started"))?;
+        let log = cx.log();
+        cx.guard(running, move |running| {
+            if running.wait(Duration::ZERO).is_none() {
+                // The kill comes first, because the log may block.
+                running.kill();
+                log.warning(format_args!("{} (process {}) was killed", running.name(), running.id()));
+            }
+            Ok(())
+        })
     }
 
-    fn spawn(program: &Program, log: Option<Log>, notice: Option<FailureNotice>) -> Result<Running, Failure> {
+    fn spawn(program: &Program, log: Option<Log>, notice: Option<FailureNotice>) -> Result<Running> {
         if let Some(directory) = program.directory.as_deref().filter(|directory| !directory.is_dir()) {
             let message = format!("its directory {} does not exist", directory.display());
-            return Err(Failure::new(ERROR_PATH_NOT_FOUND, message));
+            return Err(Error::new(ERROR_PATH_NOT_FOUND, message));
         }
         let state = Mutex::new(State { notice, ..State::default() });
         let shared = Arc::new(Shared { name: program.name(), state, changed: Condvar::new() });
@@ -101,7 +84,7 @@ impl Running {
         let waiter = Builder::new()
             .name("child".into())
             .spawn(move || thread_shared.supervise(&thread_program, log, &sender))?;
-        match started.recv().unwrap_or_else(|_| Err(Failure::new(ERROR_PROCESS_ABORTED, "its thread has ended"))) {
+        match started.recv().unwrap_or_else(|_| Err(Error::new(ERROR_PROCESS_ABORTED, "its thread has ended"))) {
             Ok(control) => {
                 shared.lock().waiter = Some(waiter);
                 Ok(Running { shared, control, stop_signal: program.stop_signal })
@@ -130,20 +113,23 @@ impl Running {
     }
 
     /// Why the program, which has ended, is not running.
-    pub(super) fn failure(&self) -> Failure {
+    pub(super) fn failure(&self) -> Error {
         let exit = self.exit().unwrap_or(Exit::Code(0));
-        Failure::new(ERROR_PROCESS_ABORTED, self.shared.describe(exit))
+        Error::new(ERROR_PROCESS_ABORTED, self.shared.describe(exit))
     }
 
-    /// Sends the stop signal. From now on an exit is no failure.
-    pub(super) fn request_stop(&self) {
+    /// From now on an exit is no failure.
+    pub(super) fn expect_exit(&self) {
         self.shared.take_notice();
-        self.control.signal(self.stop_signal);
+    }
+
+    pub(super) fn send_stop_signal(&self) -> Result {
+        self.control.signal(self.stop_signal)
     }
 
     /// Returns when the program and its descendants are gone.
-    pub(super) fn kill(&self) {
-        self.shared.take_notice();
+    fn kill(&self) {
+        self.expect_exit();
         self.control.kill();
         self.wait(Duration::MAX);
     }
@@ -158,21 +144,28 @@ impl Running {
         Some(exit)
     }
 
-    /// Waits and reports checkpoints; `None` after `timeout`. A stop request kills the program, and is an error.
-    pub(super) fn wait_with_progress(&self, timeout: Duration, progress: &Progress) -> Result<Option<Exit>, Failure> {
-        let (started_at, mut reported_at) = (Instant::now(), Instant::now());
+    /// Reports checkpoints until the program exits, `is_done` returns true or `limit` passes. Returns the exit, if any.
+    /// Fails only if the call is cancelled.
+    pub(super) fn wait_with_progress(
+        &self,
+        limit: Duration,
+        cx: &Worker,
+        mut is_done: impl FnMut() -> bool,
+    ) -> Result<Option<Exit>> {
+        let started_at = Instant::now();
+        let mut reported_at = started_at;
         loop {
-            let exit = self.wait(STOP_CHECK_INTERVAL.min(timeout.saturating_sub(started_at.elapsed())));
-            if progress.is_stop_requested() {
-                self.kill();
-                return Err(Failure::stopped());
-            }
-            if exit.is_some() || started_at.elapsed() >= timeout {
-                return Ok(exit);
+            // A quick program is noticed quickly, and a slow one is not flooded with checks. Terminate ends this wait by
+            // killing the program.
+            let interval = (started_at.elapsed() / 4).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
+            let exit = self.wait(interval.min(limit.saturating_sub(started_at.elapsed())));
+            cx.check_cancelled()?;
+            if exit.is_some() || is_done() || started_at.elapsed() >= limit {
+                return Ok(self.exit());
             }
             if reported_at.elapsed() >= CHECKPOINT_INTERVAL {
                 reported_at = Instant::now();
-                progress.checkpoint();
+                cx.checkpoint()?;
             }
         }
     }
@@ -180,13 +173,8 @@ impl Running {
 
 impl Shared {
     /// Starts the program and waits for its end. On Linux a child can be tied to the life of the thread that made it.
-    fn supervise(
-        self: Arc<Self>,
-        program: &Program,
-        log: Option<Log>,
-        started: &Sender<Result<Arc<Control>, Failure>>,
-    ) {
-        let spawned = std::io::pipe().map_err(Failure::from).and_then(|(output, input)| {
+    fn supervise(self: Arc<Self>, program: &Program, log: Option<Log>, started: &Sender<Result<Arc<Control>>>) {
+        let spawned = std::io::pipe().map_err(Error::from).and_then(|(output, input)| {
             let shared = Arc::clone(&self);
             let reader = Builder::new().name("child output".into()).spawn(move || shared.read_output(output, log))?;
             Ok((child::spawn(program, input)?, reader))

@@ -1,85 +1,100 @@
 //! A program that runs while its resource is online.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_ALREADY_EXISTS, ERROR_PROCESS_ABORTED};
+use cluster_api::codes::win32::ERROR_TIMEOUT;
 
+use super::Program;
 use super::running::Running;
-use super::{Exit, Program};
-use crate::{Context, Failure, Progress};
+use crate::{Error, Guard, Result, Worker};
 
-/// The server of a resource: make it in `open`, and start it in each `online`. It has no thread while nothing runs, and
-/// its methods may overlap.
+/// A running server. Keep it in [`ResourceType::Running`](crate::ResourceType::Running).
+///
+/// It is a [`Guard`]: dropping it or terminating the resource kills the server and its descendants, and logs a warning.
 #[derive(Debug)]
+#[must_use = "dropping a process kills it"]
 pub struct Process {
-    context: Context,
-    latest: Mutex<Option<Running>>,
+    running: Guard<Running>,
 }
 
 impl Process {
-    /// Starts nothing.
-    pub fn new(context: &Context) -> Self {
-        Self { context: context.clone(), latest: Mutex::default() }
+    /// Starts the program, which must stay in the foreground. Its output goes to the cluster log. If it exits on its
+    /// own, the resource fails at once.
+    ///
+    /// # Errors
+    /// If the program cannot be started, or the call has been cancelled.
+    pub fn spawn(program: &Program, cx: &Worker) -> Result<Self> {
+        cx.check_cancelled()?;
+        let running = Running::start(program, cx, Some(cx.log()), Some(cx.failure_notice()))?;
+        cx.log().info(format_args!("started {} as process {}", running.name(), running.id()));
+        Ok(Self { running })
     }
 
-    /// Starts the program, and returns when its process exists. Its output goes to the log. If it ends without
-    /// [`Process::stop`] or [`Process::kill`], the resource fails at once, through a [`Context::failure_notice`], so
-    /// `looks_alive` is not called. Fails with 183 while an earlier one runs.
-    pub fn start(&self, program: &Program, progress: &Progress) -> Result<(), Failure> {
-        if progress.is_stop_requested() {
-            return Err(Failure::stopped());
+    /// Calls `check` until it succeeds, and reports checkpoints meanwhile. `check` needs a short timeout of its own.
+    ///
+    /// # Errors
+    /// 1460 with the last error of `check` once `limit` has passed, so that a hung start fails over. 1067 with the
+    /// server's last line of output if it exits. 995 if the call is cancelled.
+    pub fn wait_until_ready(&self, limit: Duration, cx: &Worker, mut check: impl FnMut() -> Result) -> Result {
+        let mut last_check = Ok(());
+        let exit = self.running.wait_with_progress(limit, cx, || {
+            last_check = check();
+            last_check.is_ok()
+        })?;
+        if exit.is_some() {
+            return Err(self.running.failure());
         }
-        if let Some(id) = self.id() {
-            return Err(Failure::new(ERROR_ALREADY_EXISTS, format!("process {id} is still running: stop it first")));
+        last_check.map_err(|error| {
+            let name = self.running.name();
+            Error::new(ERROR_TIMEOUT, format!("{name} was not ready within {limit:?}: {}", error.message))
+        })
+    }
+
+    /// Fails if the server has exited, with its exit code and its last line of output.
+    pub fn check(&self) -> Result {
+        match self.running.exit() {
+            Some(_) => Err(self.running.failure()),
+            None => Ok(()),
         }
-        let (log, notice) = (self.context.log(), self.context.failure_notice());
-        let running = Running::start(program, &self.context, Some(log), Some(notice))?;
-        log.info(format_args!("started {} as process {}", running.name(), running.id()));
-        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(running);
+    }
+
+    /// Sends the [`Program::stop_signal`] and waits for the server to exit, reporting checkpoints. After `limit` the
+    /// server is killed, with a warning.
+    ///
+    /// # Errors
+    /// Only if the call is cancelled. The server is gone in every case.
+    pub fn stop(self, limit: Duration, cx: &Worker) -> Result {
+        self.request_and_await_exit(limit, cx, || self.running.send_stop_signal())
+    }
+
+    /// Like [`Process::stop`], but `request` asks the server to exit, for example by running its shutdown command. If
+    /// `request` fails, the error is logged and the stop signal is sent instead.
+    pub fn stop_with(self, limit: Duration, cx: &Worker, request: impl FnOnce() -> Result) -> Result {
+        self.request_and_await_exit(limit, cx, || {
+            request().or_else(|error| {
+                cx.log().warning(format_args!("the stop request failed, so a signal is sent instead: {error}"));
+                self.running.send_stop_signal()
+            })
+        })
+    }
+
+    /// The process id.
+    pub fn id(&self) -> u32 {
+        self.running.id()
+    }
+
+    /// The caller drops `self` afterwards, which kills a server that is still running.
+    fn request_and_await_exit(&self, limit: Duration, cx: &Worker, request: impl FnOnce() -> Result) -> Result {
+        self.running.expect_exit();
+        if self.running.exit().is_some() {
+            return Ok(());
+        }
+        let name = self.running.name();
+        if let Err(error) = request() {
+            cx.log().warning(format_args!("{name} cannot be asked to stop: {error}"));
+        } else if self.running.wait_with_progress(limit, cx, || false)?.is_none() {
+            cx.log().warning(format_args!("{name} did not stop within {limit:?}"));
+        }
         Ok(())
-    }
-
-    /// Fails unless the program runs, with how it ended and its last line. For `is_alive`, and while waiting until the
-    /// server is ready.
-    pub fn check(&self) -> Result<(), Failure> {
-        match self.latest() {
-            Some(running) if running.exit().is_none() => Ok(()),
-            Some(running) => Err(running.failure()),
-            None => Err(Failure::new(ERROR_PROCESS_ABORTED, "the program has not been started")),
-        }
-    }
-
-    /// Sends the [`Program::stop_signal`] and waits, reporting checkpoints. After `timeout` the program is killed, with a
-    /// warning. Either way it is gone afterwards; the only error is a stop request.
-    pub fn stop(&self, timeout: Duration, progress: &Progress) -> Result<(), Failure> {
-        let Some(running) = self.latest() else { return Ok(()) };
-        running.request_stop();
-        if running.wait_with_progress(timeout, progress)?.is_none() {
-            self.context
-                .log()
-                .warning(format_args!("{} did not stop within {timeout:?} and is killed", running.name()));
-            running.kill();
-        }
-        Ok(())
-    }
-
-    /// Kills the program and its descendants, and returns when they are gone.
-    pub fn kill(&self) {
-        self.latest().iter().for_each(Running::kill);
-    }
-
-    /// Waits for the program to end, in real time. `None` if it still runs after `timeout`, or was never started.
-    pub fn wait(&self, timeout: Duration) -> Option<Exit> {
-        self.latest()?.wait(timeout)
-    }
-
-    /// The process id, while it runs.
-    pub fn id(&self) -> Option<u32> {
-        self.latest().filter(|running| running.exit().is_none()).map(|running| running.id())
-    }
-
-    fn latest(&self) -> Option<Running> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

@@ -4,15 +4,16 @@
 //! with a cluster registry in memory. The test then drives its lifecycle:
 //!
 //! ```
-//! # use resapi::{Context, Failure, Progress, ResourceType};
+//! # use resapi::{Context, ResourceType, Result, Worker};
 //! # struct Lamp;
 //! # impl ResourceType for Lamp {
-//! #     const NAME: &'static str = "Lamp";
-//! #     fn open(_: Context) -> Result<Self, Failure> { Ok(Self) }
-//! #     fn online(&self, _: &Progress) -> Result<(), Failure> { Ok(()) }
-//! #     fn is_alive(&self) -> Result<(), Failure> { Ok(()) }
-//! #     fn offline(&self, _: &Progress) -> Result<(), Failure> { Ok(()) }
-//! #     fn terminate(&self) {}
+//! #     const NAME: &str = "Lamp";
+//! #     type Properties = ();
+//! #     type Running = ();
+//! #     fn open(_: &Context) -> Result<Self> { Ok(Self) }
+//! #     fn online(&self, _: (), _: &Worker) -> Result { Ok(()) }
+//! #     fn is_alive(&self, _: &mut (), _: &Context) -> Result { Ok(()) }
+//! #     fn offline(&self, _: (), _: &Worker) -> Result { Ok(()) }
 //! # }
 //! use resapi::testing::{self, Outcome};
 //! let lamp = testing::open::<Lamp>("lamp 1", &[]).unwrap();
@@ -43,13 +44,13 @@ use resapi_sys_mock::abi::{
 };
 use resapi_sys_mock::property_list::Value;
 
-use crate::failure::DECLINE_FLAGS;
+use crate::error::DECLINE_FLAGS;
 use crate::ffi::host::host;
 use crate::ffi::test_driver::TestDriver;
 use crate::testing::callback_recorder::CallbackRecorder;
 use crate::testing::memory_host::MemoryHost;
 use crate::testing::mock_cluster::MockProvider;
-use crate::{RegistryKey, ResourceType};
+use crate::{RegistryKey, ResourceType, Result};
 
 /// Timeout for any resource operation.
 pub const WAIT: Duration = Duration::from_secs(30);
@@ -237,7 +238,7 @@ impl Resource {
         self.recorder.recorded().reports.clone()
     }
 
-    /// The code of the [`crate::Failure`] with which the last online or offline ended; 0 after a success.
+    /// The code of the [`crate::Error`] with which the last online or offline ended; 0 after a success.
     pub fn error_code(&self) -> u32 {
         self.recorder.recorded().code
     }

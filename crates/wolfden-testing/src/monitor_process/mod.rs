@@ -26,6 +26,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use resmon::protocol::{FRAMES, ToMonitor};
 use rustix::process::Pid;
+use wolfden_os::node_paths::NodePaths;
 
 use self::protocol::{Input, Report, Request, Setup};
 
@@ -53,11 +54,13 @@ impl MonitorProcess {
     /// Starts a monitor, whose first turn opens the resource. Its reports go to `reports` with `serial`; `None` follows
     /// the last.
     pub(crate) fn open(setup: Setup, serial: u64, reports: Sender<(u64, Option<Report>)>) -> MonitorProcess {
-        let variables = [
+        let temp_variables = NodePaths::new(&setup.shared_dir, &setup.node).temp_variables();
+        let mut variables = vec![
             ("WOLFDEN_NODE", Path::new(&setup.node)),
             ("WOLFDEN_RUN_DIR", setup.node_dir.as_path()),
             ("WOLFDEN_SHARED_DIR", setup.shared_dir.as_path()),
         ];
+        variables.extend(temp_variables.iter().map(|(name, folder)| (*name, folder.as_path())));
         let mut process = MonitorProcess::start(&variables);
         process.send(&Request::Open(Box::new(setup)));
         let mut reader = BufReader::new(process.connection.try_clone().expect("a test needs free descriptors"));

@@ -134,7 +134,7 @@ fn invalid_function_tables_are_rejected() {
         CLRES_FUNCTION_TABLE::v1(functions)
     };
     type Change = fn(&mut CLRES_V1_FUNCTIONS);
-    let cases: [(Change, &str); 8] = [
+    let cases: [(Change, &str); 7] = [
         (|f| f.Open = None, "Open"),
         (|f| f.Close = None, "Close"),
         (|f| f.Online = None, "Online"),
@@ -142,7 +142,6 @@ fn invalid_function_tables_are_rejected() {
         (|f| f.Terminate = None, "Terminate"),
         (|f| f.LooksAlive = None, "LooksAlive"),
         (|f| f.IsAlive = None, "IsAlive"),
-        (|f| f.ResourceControl = None, "ResourceControl"),
     ];
     for (change, slot) in cases {
         check_table(&table_with(change), CLRES_VERSION_V1_00, Err(&format!("NULL for {slot}")));
@@ -225,4 +224,13 @@ fn v2_and_v3_tables_use_their_own_entry_points() {
     assert_eq!(loaded_type.type_control(42, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
     // SAFETY: a plain function that takes numbers.
     assert_eq!(unsafe { end_control_call(i64::MAX, 0) }, ERROR_INVALID_PARAMETER);
+}
+
+#[test]
+fn table_without_control_functions_handles_no_control_code() {
+    let functions = CLRES_V1_FUNCTIONS { ResourceControl: None, ResourceTypeControl: None, ..v1_functions() };
+    let loaded_type = load_table(&CLRES_FUNCTION_TABLE::v1(functions), CLRES_VERSION_V1_00, CLRES_VERSION_V1_00)
+        .expect("both may be NULL");
+    let resid = loaded_type.open("name", 8, 16, 0).expect("a handle that is not zero");
+    assert_eq!(loaded_type.control(&resid, 5, &[]), (ERROR_INVALID_FUNCTION, Vec::new()));
 }

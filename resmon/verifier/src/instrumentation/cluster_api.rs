@@ -48,6 +48,8 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
         "ClusterRegCloseKey" => (Release(Kind::Key), Code, 0),
         "ClusterRegQueryValue" | "ClusterRegSetValue" | "ResUtilGetPropertiesToParameterBlock" => (Other, Code, FAILS),
         "ResUtilGetSzValue" | "ResUtilDupString" | "LocalAlloc" => (Other, Pointer, FAILS),
+        #[cfg(windows)]
+        "ResUtilStartResourceService" => (effects::Action::System(system::Action::StartNamedService), Code, FAILS),
         "CreateEventW" => (Acquire(Kind::Handle, Output::Result), Pointer, FAILS),
         "CloseHandle" => (Release(Kind::Handle), Bool, 0),
         "SetEvent" => (Cluster(Action::SetEvent), Bool, 0),

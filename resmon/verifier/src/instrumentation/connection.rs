@@ -77,15 +77,15 @@ fn execute(command: Command) -> Reply {
         Command::Record => state::with(|state| state.faults.recording = Some(Default::default())),
         Command::Arm(fault) => state::with(|state| state.faults.arm(Some(fault))),
         Command::Disarm => state::with(|state| state.faults.arm(None)),
-        Command::Signal(signal) => system::signal_processes(signal),
+        Command::Signal(signal) => system::signal_processes(signal, |_| true),
+        Command::SignalProcess(target, signal) => system::signal_processes(signal, |id| id == target),
+        Command::Processes => return Reply::Processes(system::application_processes()),
         Command::BreakListeners => state::with(|state| {
             for ((_, socket), entry) in state.ledger.entries.iter_mut().filter(|((kind, _), _)| *kind == Kind::Listener)
             {
                 entry.is_broken = system::break_listener(*socket);
             }
         }),
-        // One that is gone needs no removing.
-        Command::RemoveFiles(paths) => paths.iter().for_each(|path| drop(std::fs::remove_file(path))),
     }
     Reply::Done
 }

@@ -78,12 +78,23 @@ pub unsafe fn start_type(
             2 | 3 => 12,
             _ => NAMES.len(),
         };
+        let mut missing_controls = Vec::new();
         for (index, name) in
             NAMES.into_iter().enumerate().take(slots.min((*copy).TableSize as usize / size_of::<usize>()))
         {
             let original = table.byte_add(HEADER_BYTES).cast::<usize>().add(index).read_unaligned();
+            // The slots after Cancel are the optional variants for a user's control codes.
+            if original == 0 && name.ends_with("Control") && !NAMES[..index].contains(&name) {
+                missing_controls.push(name);
+            }
             *copy.byte_add(HEADER_BYTES).cast::<usize>().add(index) =
                 imports::redirect(Import { name, original, effect, is_direct: true });
+        }
+        if !missing_controls.is_empty() {
+            let names = missing_controls.join(" and ");
+            let text =
+                format!("the function table has NULL for {names}, which \"Implementing Resource DLLs\" requires");
+            state::report(Finding::warning(Rule::Startup, text, state::function_stack(function, "Startup")));
         }
         (code, copy)
     }

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 pub(super) use self::calls::{Action, after, before, can_fail, is_point, is_uninteresting};
 pub(super) use self::import_tables::{attach, is_called_from_later_module};
-pub(super) use self::processes::{is_ending, is_running, library_processes, process_texts, signal_processes};
+pub(super) use self::processes::{
+    application_processes, is_ending, is_running, library_processes, process_texts, signal_processes,
+};
 use super::imports::{Arguments, Import};
 use super::state::{self, Side};
 use crate::protocol::Kind;

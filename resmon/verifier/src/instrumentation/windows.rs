@@ -3,6 +3,7 @@
 mod calls;
 mod functions;
 mod import_tables;
+mod services;
 
 use std::cell::Cell;
 use std::ffi::CStr;
@@ -10,7 +11,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 pub(super) use self::calls::{
-    Action, after, before, can_fail, is_ending, is_point, is_running, is_still_held, is_uninteresting, signal_processes,
+    Action, after, application_processes, before, can_fail, is_ending, is_point, is_running, is_still_held,
+    is_uninteresting, signal_processes,
 };
 pub(super) use self::import_tables::attach;
 use super::imports::{Arguments, Import};

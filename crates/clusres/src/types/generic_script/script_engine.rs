@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use resapi::codes::win32;
-use resapi::{Failure, RegistryKey, Value};
+use resapi::{Error, RegistryKey, Result, Value};
 use wolfden_os::admission::blocking::{self, Connection};
 use wolfden_os::lab_clock::Instant;
 
@@ -89,13 +89,13 @@ pub(super) struct HostListener {
 }
 
 impl HostListener {
-    pub(super) fn bind() -> Result<HostListener, Failure> {
+    pub(super) fn bind() -> Result<HostListener> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         Ok(HostListener { listener, token: wolfden_os::random::token() })
     }
 
     /// How to start the script host for this script.
-    pub(super) fn launch_options(&self, instance: &Instance, script: &str) -> Result<LaunchOptions, Failure> {
+    pub(super) fn launch_options(&self, instance: &Instance, script: &str) -> Result<LaunchOptions> {
         let port = self.listener.local_addr()?.port();
         let guard = instance.env.guard.display().to_string();
         let run_dir = instance.env.run_dir.display().to_string();
@@ -264,7 +264,7 @@ fn is_retryable(error: &io::Error) -> bool {
 }
 
 /// Handles a call on the script's `Resource` object, and returns the response line.
-fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<String, Failure> {
+fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<String> {
     let ok = || Ok("ok".to_owned());
     match request {
         ["log", text] => {
@@ -306,21 +306,21 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
             parameters.set_value(name, &number.map_or_else(|| Value::Sz((*text).to_owned()), Value::Dword))?;
             ok()
         }
-        _ => Err(Failure::new(win32::ERROR_INVALID_DATA, "the script host sent a malformed message")),
+        _ => Err(Error::new(win32::ERROR_INVALID_DATA, "the script host sent a malformed message")),
     }
 }
 
-fn missing_property(name: &str) -> Failure {
+fn missing_property(name: &str) -> Error {
     let text =
         format!("the resource has no private property {name}: set it, or let the script call Resource.AddProperty");
-    Failure::new(win32::ERROR_FILE_NOT_FOUND, text)
+    Error::new(win32::ERROR_FILE_NOT_FOUND, text)
 }
 
-fn parameters_key(instance: &Instance) -> Result<RegistryKey, Failure> {
+fn parameters_key(instance: &Instance) -> Result<RegistryKey> {
     match instance.context.resource_key() {
         // Create the key only if it is missing: calls that must be fast may read the registry but not write it.
         Some(key) => key.key("Parameters")?.map_or_else(|| key.create_key("Parameters"), Ok),
-        None => Err(Failure::new(win32::ERROR_NOT_READY, "this host offers no cluster registry to keep properties in")),
+        None => Err(Error::new(win32::ERROR_NOT_READY, "this host offers no cluster registry to keep properties in")),
     }
 }
 

@@ -9,7 +9,8 @@ mod third_party;
 
 pub(crate) use third_party::ThirdPartyResource;
 
-use resapi::{Context, Failure, Progress, Property, Required, ResourceClass, ResourceType};
+use resapi::properties::{Property, Stored};
+use resapi::{Context, Properties, Required, ResourceClass, ResourceType, Result, Worker};
 
 /// The description of one simulated type.
 #[derive(Debug)]
@@ -42,32 +43,40 @@ pub(crate) const fn type_info(index: usize) -> &'static SimulatedType {
 }
 
 /// A resource of the simulated type at index `NUMBER` of the table.
-pub(crate) struct Simulated<const NUMBER: usize> {
-    context: Context,
+pub(crate) struct Simulated<const NUMBER: usize>;
+
+/// The private properties of that type, which are stored but not used.
+pub(crate) struct Settings<const NUMBER: usize>;
+
+impl<const NUMBER: usize> Properties for Settings<NUMBER> {
+    const TABLE: &[Property] = type_info(NUMBER).properties;
+
+    fn load(_: &Stored) -> Result<Self> {
+        Ok(Settings)
+    }
 }
 
 impl<const NUMBER: usize> ResourceType for Simulated<NUMBER> {
-    const NAME: &'static str = type_info(NUMBER).name;
+    const NAME: &str = type_info(NUMBER).name;
     const CLASS: ResourceClass = type_info(NUMBER).class;
-    const REQUIRED_DEPENDENCIES: &'static [Required] = type_info(NUMBER).required;
-    const PROPERTIES: &'static [Property] = type_info(NUMBER).properties;
+    const REQUIRED_DEPENDENCIES: &[Required] = type_info(NUMBER).required;
+    type Properties = Settings<NUMBER>;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(Simulated { context })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(Simulated)
     }
 
-    fn online(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.context.log().info(format_args!("{} is simulated: it does nothing", Self::NAME));
+    fn online(&self, _: Settings<NUMBER>, cx: &Worker) -> Result {
+        cx.log().info(format_args!("{} is simulated: it does nothing", Self::NAME));
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-
-    fn terminate(&self) {}
 }

@@ -1,7 +1,8 @@
 //! Every simulated type. Made from docs/reference/data/resource-types.csv and private-properties.csv by `cargo xtask codegen`.
 //! What these tables mark as uncertain is left out.
 
-use resapi::{Property, Required, ResourceClass};
+use resapi::properties::Property;
+use resapi::{Required, ResourceClass};
 
 use super::{SimulatedType, row};
 

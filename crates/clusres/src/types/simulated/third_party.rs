@@ -4,33 +4,36 @@
 //! library [`SIMULATED_DLL_NAME`](crate::SIMULATED_DLL_NAME), such a type has resources that can be inspected, failed
 //! and moved like any other. They keep whatever private properties they are given.
 
-use resapi::{Context, Failure, Progress, ResourceType};
+use resapi::{Context, Properties, ResourceType, Result, Value, Worker};
 
 /// A simulated resource of a third-party type.
-pub(crate) struct ThirdPartyResource {
-    context: Context,
+pub(crate) struct ThirdPartyResource;
+
+#[derive(Properties)]
+pub(crate) struct Settings {
+    #[property(unknown)]
+    _others: Vec<(String, Value)>,
 }
 
 impl ResourceType for ThirdPartyResource {
-    const NAME: &'static str = resapi::ANY_TYPE;
-    const ACCEPTS_UNKNOWN_PROPERTIES: bool = true;
+    const NAME: &str = resapi::ANY_TYPE;
+    type Properties = Settings;
+    type Running = ();
 
-    fn open(context: Context) -> Result<Self, Failure> {
-        Ok(ThirdPartyResource { context })
+    fn open(_: &Context) -> Result<Self> {
+        Ok(ThirdPartyResource)
     }
 
-    fn online(&self, _progress: &Progress) -> Result<(), Failure> {
-        self.context.log().info("this resource is simulated: nothing runs");
+    fn online(&self, _: Settings, cx: &Worker) -> Result {
+        cx.log().info("this resource is simulated: nothing runs");
         Ok(())
     }
 
-    fn is_alive(&self) -> Result<(), Failure> {
+    fn is_alive(&self, _: &mut (), _: &Context) -> Result {
         Ok(())
     }
 
-    fn offline(&self, _progress: &Progress) -> Result<(), Failure> {
+    fn offline(&self, _: (), _: &Worker) -> Result {
         Ok(())
     }
-
-    fn terminate(&self) {}
 }

@@ -15,8 +15,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED};
 
-use crate::Failure;
 use crate::process::{Exit, Program, Signal};
+use crate::{Error, Result};
 
 /// The room for the texts of one entry of the user database.
 const ACCOUNT_BYTES: usize = 16 * 1024;
@@ -48,7 +48,7 @@ enum Target {
 }
 
 /// Starts a program with both its outputs going to `output`. The calling thread must live until it has ended.
-pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child, Failure> {
+pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     let account = Some(&program.account).filter(|name| !name.is_empty()).map(|name| Account::find(name)).transpose()?;
     let guard = std::env::var_os("WOLFDEN_GUARD").zip(std::env::var_os("WOLFDEN_RUN_DIR"));
     let mut command = match &guard {
@@ -91,7 +91,7 @@ fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
     command
 }
 
-fn own_command(program: &Program, output: PipeWriter) -> Result<Command, Failure> {
+fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
     let mut command = Command::new(&program.path);
     command.stdin(Stdio::null()).stdout(output);
     run_as(&mut command, &program.account)?;
@@ -109,17 +109,16 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command, Failure
 }
 
 /// The process id in a guard's first line.
-fn parse_start(line: &str) -> Result<i32, Failure> {
+fn parse_start(line: &str) -> Result<i32> {
     let mut fields = line.splitn(3, ' ');
     match (fields.next(), fields.next().and_then(|number| number.parse().ok()), fields.next()) {
         (Some("started"), Some(id @ 2..), _) => Ok(id),
         (Some("refused"), Some(errno), Some(text)) => {
-            Err(Failure::new(Failure::from(io::Error::from_raw_os_error(errno)).code, text))
+            Err(Error::new(Error::from(io::Error::from_raw_os_error(errno)).code, text))
         }
-        _ => Err(Failure::new(
-            ERROR_PROCESS_ABORTED,
-            "its guard has ended; WOLFDEN_GUARD must name Wolfden's executable",
-        )),
+        _ => {
+            Err(Error::new(ERROR_PROCESS_ABORTED, "its guard has ended; WOLFDEN_GUARD must name Wolfden's executable"))
+        }
     }
 }
 
@@ -160,7 +159,7 @@ impl Control {
     }
 
     /// Signals the first process.
-    pub(crate) fn signal(&self, signal: Signal) {
+    pub(crate) fn signal(&self, signal: Signal) -> Result {
         let number = match signal {
             Signal::Terminate => libc::SIGTERM,
             Signal::Interrupt => libc::SIGINT,
@@ -168,6 +167,7 @@ impl Control {
             Signal::Hangup => libc::SIGHUP,
         };
         self.deliver(&format!("signal {number}\n"), self.id, number);
+        Ok(())
     }
 
     /// Kills all its processes, without waiting.
@@ -216,12 +216,9 @@ struct Account {
 
 impl Account {
     /// Fails for an account that does not exist, or that this process cannot assume.
-    fn find(name: &str) -> Result<Account, Failure> {
+    fn find(name: &str) -> Result<Account> {
         let unknown = || {
-            Failure::new(
-                ERROR_INVALID_PARAMETER,
-                format!("this node has no account {name}: create it, or name another"),
-            )
+            Error::new(ERROR_INVALID_PARAMETER, format!("this node has no account {name}: create it, or name another"))
         };
         let c_name = CString::new(name).map_err(|_| unknown())?;
         let (mut entry, mut found) = (std::mem::MaybeUninit::<libc::passwd>::zeroed(), std::ptr::null_mut());
@@ -240,14 +237,14 @@ impl Account {
         let own = unsafe { libc::geteuid() };
         if own != 0 && own != entry.pw_uid {
             let message = format!("only root can use the account {name}: run the node as root, or name no account");
-            return Err(Failure::new(ERROR_ACCESS_DENIED, message));
+            return Err(Error::new(ERROR_ACCESS_DENIED, message));
         }
         Ok(Account { user: entry.pw_uid, group: entry.pw_gid, groups, home: home.into(), is_own: own == entry.pw_uid })
     }
 }
 
 /// Makes `command` run with the user and the groups of an account; `""` is that of this process.
-pub fn run_as(command: &mut Command, account: &str) -> Result<(), Failure> {
+pub fn run_as(command: &mut Command, account: &str) -> Result {
     if account.is_empty() {
         return Ok(());
     }
@@ -263,7 +260,7 @@ pub fn run_as(command: &mut Command, account: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn change_owner(path: &Path, account: &str) -> Result<(), Failure> {
+pub(crate) fn change_owner(path: &Path, account: &str) -> Result {
     let account = Account::find(account)?;
     Ok(std::os::unix::fs::chown(path, Some(account.user), Some(account.group))?)
 }

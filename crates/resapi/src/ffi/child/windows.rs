@@ -1,8 +1,8 @@
 //! A child process on Windows, in a job object that kills its members when its last handle is closed.
 
-use core::ffi::c_void;
+use core::ffi::{c_char, c_void};
 use std::io::{self, PipeWriter};
-use std::os::windows::io::{AsRawHandle, FromRawHandle, OwnedHandle, RawHandle};
+use std::os::windows::io::{AsHandle, AsRawHandle, FromRawHandle, OwnedHandle, RawHandle};
 use std::os::windows::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use cluster_api::codes::win32::{ERROR_NOT_SUPPORTED, ERROR_PROCESS_ABORTED};
 
-use crate::Failure;
 use crate::process::{Exit, Program, Signal};
+use crate::{Error, Result, ResultExt};
 
 const CREATE_SUSPENDED: u32 = 0x4;
 const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
@@ -40,6 +40,18 @@ unsafe extern "system" {
     fn AssignProcessToJobObject(job: RawHandle, process: RawHandle) -> i32;
     fn TerminateJobObject(job: RawHandle, exit_code: u32) -> i32;
     fn GenerateConsoleCtrlEvent(event: u32, group: u32) -> i32;
+    fn GetModuleHandleA(name: *const c_char) -> RawHandle;
+    fn GetProcAddress(module: RawHandle, name: *const c_char) -> *const c_void;
+    fn IsWow64Process(process: RawHandle, is_32_bit: *mut i32) -> i32;
+    fn CreateRemoteThread(
+        process: RawHandle,
+        security: *const c_void,
+        stack_size: usize,
+        start: *const c_void,
+        argument: usize,
+        flags: u32,
+        thread_id: *mut u32,
+    ) -> RawHandle;
 }
 
 // The standard library does not give out the handle of the first thread, which ResumeThread would need.
@@ -58,12 +70,14 @@ pub(crate) struct Child {
 #[derive(Debug)]
 pub(crate) struct Control {
     id: u32,
+    /// While this is open, the id is not reused.
+    process: OwnedHandle,
     /// `None` once the program has ended.
     job: Mutex<Option<OwnedHandle>>,
 }
 
 /// Starts a program with both its outputs going to `output`.
-pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child, Failure> {
+pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     if !program.account.is_empty() {
         return Err(no_accounts());
     }
@@ -78,9 +92,13 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child, Fail
     if unsafe { AssignProcessToJobObject(job.as_raw_handle(), handle) == 0 || NtResumeProcess(handle) < 0 } {
         let error = io::Error::last_os_error();
         let _ = process.kill().and_then(|()| process.wait());
-        return Err(Failure::from(error).prefixed("it cannot run in a job"));
+        return Err(Error::from(error).prefixed("it cannot run in a job"));
     }
-    let control = Arc::new(Control { id: process.id(), job: Mutex::new(Some(job)) });
+    let control = Arc::new(Control {
+        id: process.id(),
+        process: process.as_handle().try_clone_to_owned()?,
+        job: Mutex::new(Some(job)),
+    });
     Ok(Child { process, control })
 }
 
@@ -121,14 +139,36 @@ impl Control {
         self.id
     }
 
-    /// Sends Ctrl+Break, which needs a console that is shared with the program; without one, kills it.
-    pub(crate) fn signal(&self, _signal: Signal) {
-        // SAFETY: a call that takes two numbers. While there is a job, the process handle is open and the id not reused.
-        let is_sent =
-            self.job().as_ref().is_some_and(|_| unsafe { GenerateConsoleCtrlEvent(CTRL_BREAK_EVENT, self.id) } != 0);
-        if !is_sent {
-            self.kill();
+    /// Sends Ctrl+Break.
+    pub(crate) fn signal(&self, _signal: Signal) -> Result {
+        // SAFETY: a call that takes two numbers.
+        if unsafe { GenerateConsoleCtrlEvent(CTRL_BREAK_EVENT, self.id) } != 0 {
+            return Ok(());
         }
+        self.run_control_handlers().context("Ctrl+Break cannot be sent; use Process::stop_with")
+    }
+
+    /// A Resource Monitor shares no console with its programs, and attaching to one would affect all its resources. So
+    /// this does what a console does: it starts a thread in the program at `CtrlRoutine`, which calls the handlers.
+    fn run_control_handlers(&self) -> io::Result<()> {
+        let process = self.process.as_raw_handle();
+        // SAFETY: both names are NUL-terminated, and every process has this library loaded.
+        let routine = unsafe { GetProcAddress(GetModuleHandleA(c"kernelbase".as_ptr()), c"CtrlRoutine".as_ptr()) };
+        let mut is_32_bit = 0;
+        // SAFETY: the handle is open, and the flag is ours to write.
+        if routine.is_null() || unsafe { IsWow64Process(process, &raw mut is_32_bit) } == 0 || is_32_bit != 0 {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
+        let event = CTRL_BREAK_EVENT as usize;
+        // SAFETY: the handle is open, and a system library has the same address in all 64-bit processes.
+        let thread =
+            unsafe { CreateRemoteThread(process, std::ptr::null(), 0, routine, event, 0, std::ptr::null_mut()) };
+        if thread.is_null() {
+            return Err(io::Error::last_os_error());
+        }
+        // SAFETY: the handle is open, and nobody else has it.
+        drop(unsafe { OwnedHandle::from_raw_handle(thread) });
+        Ok(())
     }
 
     /// Kills all its processes, without waiting.
@@ -144,13 +184,10 @@ impl Control {
     }
 }
 
-pub(crate) fn change_owner(_path: &Path, _account: &str) -> Result<(), Failure> {
+pub(crate) fn change_owner(_path: &Path, _account: &str) -> Result {
     Err(no_accounts())
 }
 
-fn no_accounts() -> Failure {
-    Failure::new(
-        ERROR_NOT_SUPPORTED,
-        "on Windows a program runs under the account of the monitor only: name no account",
-    )
+fn no_accounts() -> Error {
+    Error::new(ERROR_NOT_SUPPORTED, "on Windows a program runs under the account of the monitor only: name no account")
 }

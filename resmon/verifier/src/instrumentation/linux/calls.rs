@@ -258,6 +258,14 @@ fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
         state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
         return false;
     }
+    if processes::is_unrelated(target.unsigned_abs()) {
+        let text = format!(
+            "{} here sends signal {signal} to an unrelated process; the verifier has blocked it",
+            site.function
+        );
+        state::report(Finding::error(Rule::Bystander, text, site.stack.clone()));
+        return false;
+    }
     let reaped = state::with(|state| {
         let began = state.actor()?.began;
         let (reaped, reaper, when) = state.ledger.released.get(&(Kind::Process, usize::try_from(target).ok()?))?;

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use wolfden_os::process_info::has_variable;
+
 use super::super::state::{self, Site};
 use super::super::{connection, effects};
-use crate::protocol::{Fault, Kind, Signal};
+use crate::protocol::{Fault, Kind, Process, Signal, TEST_DIR_VARIABLE};
 use crate::supervisor;
 
 /// How long a new process may take to run its program: one that certainly does, and one that may be a mere copy.
@@ -46,9 +48,37 @@ fn texts_of(process: &str, file: &str) -> Vec<String> {
     String::from_utf8_lossy(&bytes).split('\0').map(str::to_owned).collect()
 }
 
-pub(in super::super) fn signal_processes(signal: Signal) {
-    let targets: Vec<usize> = library_processes().into_iter().filter(|pid| !is_guard(*pid)).collect();
+pub(in super::super) fn application_processes() -> Vec<Process> {
+    let describe = |pid: usize| {
+        let name = std::fs::read(format!("/proc/{pid}/comm")).ok()?;
+        Some(Process { id: pid as u32, name: String::from_utf8_lossy(&name).trim_end().to_owned() })
+    };
+    library_processes().into_iter().filter(|pid| !is_guard(*pid)).filter_map(describe).collect()
+}
+
+pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32) -> bool) {
+    let targets: Vec<usize> =
+        library_processes().into_iter().filter(|pid| is_target(*pid as u32) && !is_guard(*pid)).collect();
     deliver(&targets, signal);
+}
+
+/// Whether a process is known to be outside the test. Servers overwrite their environment, so ancestors count too.
+pub(super) fn is_unrelated(pid: u32) -> bool {
+    let Some(folder) = std::env::var_os(TEST_DIR_VARIABLE).filter(|_| connection::is_connected()) else { return false };
+    let mut ancestor = pid;
+    while ancestor != 0 {
+        if has_variable(ancestor.cast_signed(), TEST_DIR_VARIABLE, &[folder.as_encoded_bytes()]) {
+            return false;
+        }
+        let Some(parent) = parent_of(ancestor) else { return false };
+        ancestor = parent;
+    }
+    supervisor::is_running(pid)
+}
+
+fn parent_of(pid: u32) -> Option<u32> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    stat.rsplit_once(") ")?.1.split(' ').nth(1)?.parse().ok()
 }
 
 /// Returns when the signal has taken effect. Until then the library would find a killed process running, and could still
@@ -92,10 +122,16 @@ fn is_own_program(pid: usize) -> bool {
 pub(super) fn on_started(site: &Arc<Site>, pid: u32) {
     effects::acquire(Kind::Process, site, pid as usize);
     let signal = state::with(|state| match state.faults.armed {
-        Some(fault @ Fault::NewProcess(signal)) => state.faults.fire(fault).then_some(signal),
+        Some(Fault::NewProcess(signal)) if !state.faults.has_fired => Some(signal),
         _ => None,
     });
     let Some(signal) = signal else { return };
+    signal_new_process(site, pid, signal);
+    // The test goes on as soon as it sees this.
+    state::with(|state| state.faults.fire(Fault::NewProcess(signal)));
+}
+
+fn signal_new_process(site: &Site, pid: u32, signal: Signal) {
     let deadline = Instant::now() + if site.is_rust { EXEC_TIMEOUT } else { FORK_TIMEOUT };
     while supervisor::is_running(pid) {
         let family = std::iter::once(pid).chain(supervisor::descendants(pid)).map(|pid| pid as usize);

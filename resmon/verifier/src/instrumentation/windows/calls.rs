@@ -4,9 +4,11 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use super::super::imports::Arguments;
+use super::super::ledger::Entry;
 use super::super::state::{self, Site};
 use super::super::{effects, resource, threads};
-use crate::protocol::{Fault, Finding, Kind, Signal};
+use super::services;
+use crate::protocol::{Fault, Finding, Kind, Process, Signal};
 use crate::rules::Rule;
 
 const WAIT_TIMEOUT: u32 = 0x102;
@@ -20,6 +22,7 @@ unsafe extern "system" {
     safe fn WaitForSingleObject(handle: usize, timeout_ms: u32) -> u32;
     safe fn TerminateProcess(process: usize, code: u32) -> i32;
     fn CloseHandle(handle: usize) -> i32;
+    fn QueryFullProcessImageNameW(process: usize, flags: u32, path: *mut u16, length: *mut u32) -> i32;
 }
 
 #[link(name = "ntdll", kind = "raw-dylib")]
@@ -46,6 +49,10 @@ pub(in super::super) enum Action {
         is_wide: bool,
         first: usize,
     },
+    /// The first argument is the handle of the service.
+    StartService,
+    /// The first argument is the name of the service.
+    StartNamedService,
     EndThread,
     KillThread,
 }
@@ -106,6 +113,7 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             effects::note_path(&text(arguments, first + 1, is_wide), site, false);
             resource::on_service_work(site, "starts a process");
         }
+        Action::StartService | Action::StartNamedService => resource::on_service_work(site, "starts a service"),
         Action::EndThread => threads::end_current(),
         Action::KillThread => {
             let text = "TerminateThread here leaves the locks and the heap of the whole monitor as the thread had them";
@@ -140,6 +148,8 @@ pub(in super::super) fn after(action: Action, site: &Arc<Site>, arguments: &Argu
                 }
             });
         }
+        Action::StartService => note_service(site, services::process_of(arguments.get(0))),
+        Action::StartNamedService => note_service(site, services::process_of_named(&arguments.wide_text(0))),
         Action::Path { .. } | Action::Address | Action::EndThread | Action::KillThread => {}
     }
 }
@@ -163,14 +173,48 @@ pub(in super::super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> boo
     !has_ended
 }
 
-pub(in super::super) fn signal_processes(signal: Signal) {
-    state::with(|state| state.entries_of(Kind::Process).for_each(|(_, entry)| send(entry.detail as usize, signal)));
+pub(in super::super) fn application_processes() -> Vec<Process> {
+    state::with(|state| {
+        let running = state.entries_of(Kind::Process).filter(|(id, entry)| is_running(*id, entry.detail));
+        running.map(|(id, entry)| Process { id: id as u32, name: program_name(entry.detail as usize) }).collect()
+    })
+}
+
+fn program_name(process: usize) -> String {
+    let mut path = [0; 1024];
+    let mut length = path.len() as u32;
+    // SAFETY: the buffer has the stated length.
+    if unsafe { QueryFullProcessImageNameW(process, 0, path.as_mut_ptr(), &raw mut length) } == 0 {
+        return String::new();
+    }
+    String::from_utf16_lossy(&path[..length as usize]).rsplit('\\').next().unwrap_or_default().to_owned()
+}
+
+pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32) -> bool) {
+    state::with(|state| {
+        for (_, entry) in state.entries_of(Kind::Process).filter(|(id, _)| is_target(*id as u32)) {
+            send(entry.detail as usize, signal);
+        }
+    });
+}
+
+/// Enters the process of a service that the library has started into the ledger.
+fn note_service(site: &Arc<Site>, process_id: Option<u32>) {
+    let Some(id) = process_id else { return };
+    let handle = OpenProcess(PROCESS_ALL_ACCESS, 0, id);
+    // A service reports that it has stopped before its process exits. An entry without a resource gets time for that.
+    let entry = Entry { site: Arc::clone(site), resource: 0, detail: handle as u64, is_broken: false };
+    state::with(|state| state.ledger.entries.insert((Kind::Process, id as usize), entry));
 }
 
 fn send(process: usize, signal: Signal) {
     match signal {
         Signal::Kill => TerminateProcess(process, 1),
         Signal::Freeze => NtSuspendProcess(process),
-        Signal::Thaw => NtResumeProcess(process),
+        // Suspensions are counted. A new process is frozen by the monitor, and may be frozen by the test as well.
+        Signal::Thaw => {
+            NtResumeProcess(process);
+            NtResumeProcess(process)
+        }
     };
 }

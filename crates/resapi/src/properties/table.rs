@@ -1,21 +1,6 @@
 //! The table of private properties: names, formats, defaults, ranges, units, choices and help.
 //!
-//! A resource type declares its properties once as constants; everything else follows from the table: what the
-//! control codes list, what a SET accepts, what a getter returns when nothing is stored (reference 04), and
-//! what forms and `--help` show.
-//!
-//! ```
-//! use resapi::Property;
-//! const PROPERTIES: &[Property] = &[
-//!     Property::text("CommandLine").required(),
-//!     Property::number("Port", 80).range(1, 65535).help("The TCP port on which the server listens."),
-//!     Property::number("StopTimeout", 60).unit("s"),
-//!     Property::text("Mode").or("fast").choices(&["smart", "fast"]),
-//!     Property::list("Aliases"),
-//!     Property::text("LastAddress").read_only(),
-//! ];
-//! # assert_eq!(PROPERTIES.len(), 6);
-//! ```
+//! The table decides what the control codes list, what a SET accepts (reference 04), and what forms and `--help` show.
 
 use cluster_api::codes::win32::{
     ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
@@ -24,9 +9,9 @@ use resapi_sys_mock::abi::{REG_DWORD, REG_EXPAND_SZ};
 use resapi_sys_mock::host;
 use resapi_sys_mock::property_list::{Choice, Description, Entry, Format, Value};
 
-use crate::Failure;
+use crate::{Error, Result};
 
-/// One private property. Made by the `const` functions below, each of which returns a changed copy.
+/// One row of a property table. The derive macro makes these; only a handwritten table needs the `const` functions.
 #[derive(Clone, Copy, Debug)]
 pub struct Property {
     pub(crate) name: &'static str,
@@ -34,7 +19,7 @@ pub struct Property {
     pub(crate) is_required: bool,
     pub(crate) is_read_only: bool,
     pub(crate) is_immediate: bool,
-    unit: Option<&'static str>,
+    pub(super) unit: Option<&'static str>,
     help: Option<&'static str>,
     /// The texts that it may have; empty for any.
     choices: &'static [&'static str],
@@ -59,7 +44,7 @@ impl Property {
         Self::new(name, Kind::Text { default: "" })
     }
 
-    /// Text with `%NAME%` references (`REG_EXPAND_SZ`), empty by default. The getter returns it as stored.
+    /// Text with `%NAME%` references (`REG_EXPAND_SZ`), empty by default.
     pub const fn expand(name: &'static str) -> Self {
         Self::new(name, Kind::Expand { default: "" })
     }
@@ -79,7 +64,7 @@ impl Property {
         Self::new(name, Kind::Bytes)
     }
 
-    /// A point in time (`FILETIME`), 0 by default. [`crate::Properties::get`] reads it.
+    /// A point in time (`FILETIME`), 0 by default.
     pub const fn file_time(name: &'static str) -> Self {
         Self::new(name, Kind::FileTime)
     }
@@ -113,13 +98,13 @@ impl Property {
         Self { is_required: true, ..self }
     }
 
-    /// Only the resource itself writes this property (with [`crate::Properties::store`]); users see it.
+    /// Only the resource itself writes this property (with [`crate::Context::store`]); users see it.
     pub const fn read_only(self) -> Self {
         Self { is_read_only: true, ..self }
     }
 
-    /// A new value takes effect at once, not at the next online: the getter returns it, and
-    /// [`crate::ResourceType::property_changed`] is called.
+    /// A new value takes effect at once, not at the next online:
+    /// [`crate::ResourceType::properties_changed`] is called.
     pub const fn immediate(self) -> Self {
         Self { is_immediate: true, ..self }
     }
@@ -134,7 +119,7 @@ impl Property {
         Self { help: Some(help), ..self }
     }
 
-    /// The only texts that are accepted, besides the default. Case does not matter, and the getter returns the spelling
+    /// The only texts that are accepted, besides the default. Case does not matter, and the value is stored as it is
     /// given here. Fails to compile for any other format than [`Property::text`].
     pub const fn choices(self, choices: &'static [&'static str]) -> Self {
         assert!(matches!(self.kind, Kind::Text { .. }), "only texts have choices; numbers have named values");
@@ -221,7 +206,7 @@ impl Property {
     }
 
     /// Checks an entry of a SET or VALIDATE list. `None` deletes the value (reference 04.1).
-    pub(crate) fn validate_entry(&self, entry: &Entry<'_>) -> Result<Option<Value>, Failure> {
+    pub(crate) fn validate_entry(&self, entry: &Entry<'_>) -> Result<Option<Value>> {
         if self.is_read_only {
             return Err(self.failure(ERROR_INVALID_PARAMETER, "is read-only: leave it out"));
         }
@@ -244,7 +229,7 @@ impl Property {
     }
 
     /// Decodes and validates a value from the registry, which anybody may have written.
-    pub(crate) fn decode_stored(&self, stored: &host::Value) -> Result<Value, Failure> {
+    pub(crate) fn decode_stored(&self, stored: &host::Value) -> Result<Value> {
         let is_expand_for_text = matches!(self.kind, Kind::Text { .. }) && stored.kind == REG_EXPAND_SZ;
         // An export of Windows may have a time as eight bytes.
         let is_bytes_for_time = matches!(self.kind, Kind::FileTime) && stored.kind == resapi_sys_mock::abi::REG_BINARY;
@@ -280,7 +265,7 @@ impl Property {
     }
 
     /// Checks format, range and choices of a value. Returns it as it is to be stored.
-    pub(crate) fn check(&self, value: Value) -> Result<Value, Failure> {
+    pub(crate) fn check(&self, value: Value) -> Result<Value> {
         let refuse = |given: &dyn std::fmt::Debug, allowed: String| {
             self.failure(ERROR_INVALID_PARAMETER, &format!("is {given:?}: choose {allowed}"))
         };
@@ -321,8 +306,8 @@ impl Property {
     }
 
     /// A failure whose message names the property.
-    pub(crate) fn failure(&self, code: u32, problem: &str) -> Failure {
-        Failure::new(code, format!("property {} {problem}", self.name))
+    pub(crate) fn failure(&self, code: u32, problem: &str) -> Error {
+        Error::new(code, format!("property {} {problem}", self.name))
     }
 }
 

@@ -6,19 +6,18 @@ use std::sync::{Arc, PoisonError, RwLock};
 use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_NOT_READY};
 use resapi_sys_mock::property_list::Value;
 
-use crate::property::{self, Property};
-use crate::{Failure, RegistryKey};
+use super::table::{self, Property};
+use crate::{Error, RegistryKey, Result};
 
 /// Name of the key, below the key of the resource, that holds private properties (reference 01.3, Open).
 const PARAMETERS: &str = "Parameters";
 
-/// Handle to the private properties; clones show the same values.
+/// The untyped values of the private properties; clones show the same values.
 ///
 /// Values are read before `open` and again before each `online`, so they do not change while the resource runs, except
-/// those that are [`Property::immediate`]. Getting a name that [`crate::ResourceType::PROPERTIES`] does not declare with
-/// that format is a bug in the type and panics; this crate turns that into error 5930 and a log line.
+/// those that are [`Property::immediate`].
 #[derive(Clone, Debug)]
-pub struct Properties {
+pub struct Stored {
     inner: Arc<Inner>,
 }
 
@@ -28,50 +27,18 @@ struct Inner {
     accepts_unknown: bool,
     /// The key of the resource; `None` when the host offers no registry.
     key: Option<RegistryKey>,
-    stored: RwLock<Stored>,
+    stored: RwLock<Values>,
 }
 
 /// Values found in the registry, by upper-cased name, with the name as stored.
-type Stored = BTreeMap<String, (String, Value)>;
+type Values = BTreeMap<String, (String, Value)>;
 
-impl Properties {
+impl Stored {
     pub(crate) fn new(table: &'static [Property], accepts_unknown: bool, key: Option<RegistryKey>) -> Self {
         Self { inner: Arc::new(Inner { table, accepts_unknown, key, stored: RwLock::default() }) }
     }
 
-    /// Value of a text property.
-    pub fn text(&self, name: &str) -> String {
-        match self.declared_value(name) {
-            Value::Sz(text) | Value::ExpandSz(text) => text,
-            other => panic_wrong_getter(name, &other, "text"),
-        }
-    }
-
-    /// Value of a number property.
-    pub fn number(&self, name: &str) -> u32 {
-        match self.declared_value(name) {
-            Value::Dword(number) => number,
-            other => panic_wrong_getter(name, &other, "number"),
-        }
-    }
-
-    /// Value of a list property.
-    pub fn list(&self, name: &str) -> Vec<String> {
-        match self.declared_value(name) {
-            Value::MultiSz(list) => list,
-            other => panic_wrong_getter(name, &other, "list"),
-        }
-    }
-
-    /// Value of a bytes property.
-    pub fn bytes(&self, name: &str) -> Vec<u8> {
-        match self.declared_value(name) {
-            Value::Binary(data) => data,
-            other => panic_wrong_getter(name, &other, "bytes"),
-        }
-    }
-
-    /// The value stored under a name, declared or not, or `None`. Never panics.
+    /// The value stored under a name, declared or not, or `None`.
     pub fn get(&self, name: &str) -> Option<Value> {
         self.read().get(&cluster_api::names::fold(name)).map(|(_, value)| value.clone())
     }
@@ -84,7 +51,7 @@ impl Properties {
 
     /// Writes one of the resource's own properties, even a read-only one, with immediate effect. `Err` when the value
     /// does not fit the table, the name is not declared (87) or the registry refuses.
-    pub fn store(&self, name: &str, value: Value) -> Result<(), Failure> {
+    pub fn store(&self, name: &str, value: Value) -> Result {
         let value = match self.property(name) {
             Some(property) => property.check(value)?,
             None => self.refuse_unknown(name).map(|()| value)?,
@@ -95,7 +62,7 @@ impl Properties {
     /// Reloads all values; this happens automatically before `open`, each `online`, and each `arbitrate` of a resource
     /// that is not in service. On an error (a stored value of a wrong type or out of range, or no answer from the
     /// registry) the old values are kept.
-    pub fn refresh(&self) -> Result<(), Failure> {
+    pub(crate) fn refresh(&self) -> Result {
         if self.inner.key.is_none() {
             return Ok(());
         }
@@ -108,8 +75,8 @@ impl Properties {
     }
 
     /// Reads the valid values from the registry, and returns the error of the first invalid one.
-    fn load(&self) -> Result<(Stored, Option<Failure>), Failure> {
-        let mut stored = Stored::new();
+    fn load(&self) -> Result<(Values, Option<Error>)> {
+        let mut stored = Values::new();
         let mut first_error = None;
         let Some(parameters) = self.parameters_key()? else { return Ok((stored, first_error)) };
         // One request to the Cluster service, not one for each property.
@@ -134,21 +101,22 @@ impl Properties {
     }
 
     /// Checks that every required property has a value.
-    pub(crate) fn check_required(&self) -> Result<(), Failure> {
-        for property in self.inner.table.iter().filter(|property| property.is_required) {
-            let value = self.get(property.name);
-            if value.is_none_or(|value| property::is_empty(&value)) {
-                return Err(property.failure(ERROR_FILE_NOT_FOUND, "is required and not set: set it, then try again"));
-            }
+    pub(crate) fn check_required(&self) -> Result {
+        self.inner.table.iter().try_for_each(|property| self.check_present(property))
+    }
+
+    pub(super) fn check_present(&self, property: &Property) -> Result {
+        if property.is_required && self.get(property.name).is_none_or(|value| table::is_empty(&value)) {
+            return Err(property.failure(ERROR_FILE_NOT_FOUND, "is required and not set: set it, then try again"));
         }
         Ok(())
     }
 
     /// Writes values and deletes those that are `None`, in order. Not atomic: the registry functions of a resource
     /// DLL have no batch here, and every value was checked before.
-    pub(crate) fn write(&self, changes: &[(String, Option<Value>)]) -> Result<(), Failure> {
+    pub(crate) fn write(&self, changes: &[(String, Option<Value>)]) -> Result {
         let Some(key) = &self.inner.key else {
-            return Err(Failure::new(ERROR_NOT_READY, "this host offers no cluster registry to store properties in"));
+            return Err(Error::new(ERROR_NOT_READY, "this host offers no cluster registry to store properties in"));
         };
         let parameters = key.create_key(PARAMETERS)?;
         for (name, value) in changes {
@@ -163,7 +131,7 @@ impl Properties {
         Ok(())
     }
 
-    /// Makes the getters show a value that has been written, or the default for `None`.
+    /// Makes this handle show a value that has been written, or the default for `None`.
     pub(crate) fn update_cached(&self, name: &str, value: Option<&Value>) {
         let mut stored = self.inner.stored.write().unwrap_or_else(PoisonError::into_inner);
         match value {
@@ -172,9 +140,9 @@ impl Properties {
         };
     }
 
-    /// A snapshot of what the registry holds now, for control codes; the getters keep showing the former values. An
+    /// A snapshot of what the registry holds now, for control codes; this handle keeps the former values. An
     /// invalid value reads as its default here, so that the others can be read and it can be corrected.
-    pub(crate) fn load_current(&self) -> Result<Self, Failure> {
+    pub(crate) fn load_current(&self) -> Result<Self> {
         let current = Self::new(self.inner.table, self.inner.accepts_unknown, self.inner.key.clone());
         let (stored, _first_error) = current.load()?;
         *current.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = stored;
@@ -190,13 +158,13 @@ impl Properties {
     }
 
     /// Refuses a name that is not in the table unless the type takes any.
-    pub(crate) fn refuse_unknown(&self, name: &str) -> Result<(), Failure> {
+    pub(crate) fn refuse_unknown(&self, name: &str) -> Result {
         if self.inner.accepts_unknown {
             return Ok(());
         }
         let names: Vec<_> = self.inner.table.iter().map(Property::name).collect();
         let message = format!("there is no property {name}: this type has {}", names.join(", "));
-        Err(Failure::new(ERROR_INVALID_PARAMETER, message))
+        Err(Error::new(ERROR_INVALID_PARAMETER, message))
     }
 
     pub(crate) fn table(&self) -> &'static [Property] {
@@ -212,27 +180,14 @@ impl Properties {
         self.get(property.name).unwrap_or_else(|| property.default_value())
     }
 
-    fn declared_value(&self, name: &str) -> Value {
-        let Some(property) = self.property(name) else {
-            panic!("bug of the resource type: it asks for property {name}, which PROPERTIES does not declare");
-        };
-        self.value_or_default(property)
-    }
-
-    fn parameters_key(&self) -> Result<Option<RegistryKey>, Failure> {
+    fn parameters_key(&self) -> Result<Option<RegistryKey>> {
         match &self.inner.key {
             Some(key) => key.key(PARAMETERS),
             None => Ok(None),
         }
     }
 
-    fn read(&self) -> std::sync::RwLockReadGuard<'_, Stored> {
+    fn read(&self) -> std::sync::RwLockReadGuard<'_, Values> {
         self.inner.stored.read().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn panic_wrong_getter(name: &str, value: &Value, requested_format: &str) -> ! {
-    panic!(
-        "bug of the resource type: it asks for property {name} as {requested_format}, which is declared as {value:?}"
-    )
 }

@@ -1,95 +1,23 @@
-//! A running `online` or `offline`: reporting progress, and detecting a stop request.
+//! Work that can be asked to stop and waited for, in real time or through the simulator's scheduler.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{JoinHandle, ThreadId};
 use std::time::{Duration, Instant};
 
-use resapi_sys_mock::abi::CLUSTER_RESOURCE_STATE;
-
 use crate::arbitration::scheduler::{self, Scheduler};
-use crate::clock::Clock;
-use crate::ffi::monitor_callbacks::Monitor;
-
-/// The arguments of an `Online` or `Offline` call; empty with a version 1 monitor (reference 01.3).
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Request {
-    /// `CLUS_RESDLL_ONLINE_*` or `CLUS_RESDLL_OFFLINE_*`.
-    pub flags: u32,
-    /// A property list passed through from the requester of the move.
-    pub parameters: Vec<u8>,
-    /// Offline only: the group's destination node.
-    pub destination: Option<String>,
-}
-
-/// Given to `online` and `offline`. Usable from any thread while the call runs.
-#[derive(Debug)]
-pub struct Progress {
-    worker: Arc<Worker>,
-    monitor: Monitor,
-    /// OnlinePending or OfflinePending.
-    pending_state: CLUSTER_RESOURCE_STATE,
-    request: Request,
-}
-
-impl Progress {
-    pub(crate) fn new(
-        worker: Arc<Worker>,
-        monitor: Monitor,
-        pending_state: CLUSTER_RESOURCE_STATE,
-        request: Request,
-    ) -> Self {
-        Self { worker, monitor, pending_state, request }
-    }
-
-    /// The call's arguments.
-    pub fn request(&self) -> &Request {
-        &self.request
-    }
-
-    /// True if `Cancel` requested the stop. Return as soon as possible; the result will be reported.
-    pub fn is_cancelled(&self) -> bool {
-        self.worker.is_cancelled()
-    }
-
-    /// Reports progress to the cluster and restarts PendingTimeout (3 minutes by default). On `true`, continue. On
-    /// `false`, a stop was requested: return [`crate::Failure::stopped`].
-    pub fn checkpoint(&self) -> bool {
-        if self.is_stop_requested() {
-            return false;
-        }
-        let may_continue = self.monitor.report(self.pending_state, self.worker.next_checkpoint(), 0);
-        if !may_continue {
-            self.worker.request_stop();
-        }
-        may_continue && !self.is_stop_requested()
-    }
-
-    /// True once the call is cancelled, or the resource is terminated and the result is no longer awaited.
-    pub fn is_stop_requested(&self) -> bool {
-        self.worker.lock().is_stop_requested
-    }
-
-    /// Sleeps. Returns `true` after the full duration, or `false` as soon as a stop is requested.
-    pub fn wait(&self, duration: Duration) -> bool {
-        if let Some(clock) = Clock::for_resource(self.monitor.handle()) {
-            return clock.sleep(&self.worker, duration);
-        }
-        self.worker.sleep_for(duration)
-    }
-}
 
 /// The thread of the worker that finished last. The next one joins it, so idle resources keep no stacks.
 static FINISHED_THREAD: Mutex<Option<JoinHandle<()>>> = Mutex::new(None);
 
 /// The shared state of one worker thread: its stop and completion flags, and its checkpoint counter.
 #[derive(Debug, Default)]
-pub(crate) struct Worker {
-    state: Mutex<WorkerState>,
+pub(crate) struct Task {
+    state: Mutex<TaskState>,
     changed: Condvar,
 }
 
 #[derive(Debug, Default)]
-struct WorkerState {
+struct TaskState {
     is_stop_requested: bool,
     is_cancelled: bool,
     is_terminated: bool,
@@ -99,7 +27,7 @@ struct WorkerState {
     thread_id: Option<ThreadId>,
 }
 
-impl Worker {
+impl Task {
     /// Runs `body` as this worker, on a new thread. What `body` owns is dropped before the worker counts as finished.
     pub(crate) fn spawn(self: &Arc<Self>, name: &str, body: impl FnOnce() + Send + 'static) -> std::io::Result<()> {
         let worker = Arc::clone(self);
@@ -119,7 +47,8 @@ impl Worker {
         Ok(())
     }
 
-    fn mark_finished(&self) {
+    /// Ends [`Task::join`]. Work that has no thread of its own calls this itself.
+    pub(crate) fn mark_finished(&self) {
         let mut state = self.lock();
         state.is_finished = true;
         self.changed.notify_all();
@@ -153,7 +82,7 @@ impl Worker {
         false
     }
 
-    /// Sleeps until `is_done` holds, which is checked after each [`Worker::wake`]. Returns false if a stop was
+    /// Sleeps until `is_done` holds, which is checked after each [`Task::wake`]. Returns false if a stop was
     /// requested first.
     pub(crate) fn sleep_until(&self, is_done: impl Fn() -> bool) -> bool {
         let mut state = self.lock();
@@ -183,10 +112,6 @@ impl Worker {
     pub(crate) fn cancel(&self) {
         self.lock().is_cancelled = true;
         self.request_stop();
-    }
-
-    pub(crate) fn is_cancelled(&self) -> bool {
-        self.lock().is_cancelled
     }
 
     /// Whether the result must not be reported.
@@ -243,11 +168,11 @@ impl Worker {
         is_finished()
     }
 
-    fn lock(&self) -> MutexGuard<'_, WorkerState> {
+    fn lock(&self) -> MutexGuard<'_, TaskState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn sleep<'s>(&self, state: MutexGuard<'s, WorkerState>, duration: Option<Duration>) -> MutexGuard<'s, WorkerState> {
+    fn sleep<'s>(&self, state: MutexGuard<'s, TaskState>, duration: Option<Duration>) -> MutexGuard<'s, TaskState> {
         match duration {
             Some(duration) => self.changed.wait_timeout(state, duration).unwrap_or_else(PoisonError::into_inner).0,
             None => self.changed.wait(state).unwrap_or_else(PoisonError::into_inner),
@@ -256,7 +181,7 @@ impl Worker {
 }
 
 /// Moves the thread of a finished worker to [`FINISHED_THREAD`], and joins the one that was there.
-fn hand_over_thread(mut state: MutexGuard<'_, WorkerState>) {
+fn hand_over_thread(mut state: MutexGuard<'_, TaskState>) {
     let thread = if state.is_finished { state.thread.take() } else { None };
     let previous = thread.and_then(|thread| replace_finished_thread(Some(thread)));
     drop(state);

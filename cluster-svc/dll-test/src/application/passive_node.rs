@@ -1,0 +1,58 @@
+//! A second node opens, terminates and closes the resource while the first node runs it.
+
+use anyhow::Context;
+use resmon_verifier::protocol::{Command, Fault, Finding, Signal};
+use resmon_verifier::rules::Rule;
+
+use super::survey::Application;
+use crate::CaseResult;
+use crate::fixture::{CaseFixture, quiet_timing};
+
+pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
+    let (mut owner, id) = fixture.open_quiet_resource()?;
+    let application = Application::survey(fixture, &mut owner, id)?;
+    owner.online(id)?;
+    let mut passive = fixture.start_monitor_on(2)?;
+    passive.arm(Fault::Outside)?;
+    for entry_point in ["Open", "Terminate", "Close"] {
+        // Both nodes use the same links, so the owner must not run while they show the passive node's view.
+        owner.wait_until_idle()?;
+        owner.instruct(Command::Signal(Signal::Freeze))?;
+        let lost_file = owner.while_stopped(|| {
+            let files: Vec<_> = application.files.iter().filter(|file| file.path.exists()).collect();
+            fixture.folders.show_as_passive(2)?;
+            match entry_point {
+                "Open" => fixture.open_with(&mut passive, id, quiet_timing()),
+                "Terminate" => passive.terminate(id),
+                _ => passive.close(id),
+            }?;
+            fixture.folders.move_to(1)?;
+            anyhow::Ok(files.into_iter().find(|file| !file.path.exists()))
+        });
+        let lost_file = lost_file.context("on a passive node, which cannot reach the disk")?;
+        owner.instruct(Command::Signal(Signal::Thaw))?;
+        owner.wait_until_idle()?;
+
+        let running = owner.processes()?;
+        let place = passive.result_of(entry_point)?;
+        let call = format!("{entry_point} on a passive node");
+        let finding = if application.processes.first().is_some_and(|main| main.find(&running).is_none()) {
+            let text = format!(
+                "{call} stops the owner's application. That can happen only where nodes share a computer, as in a lab; keep pid files in {{temp}}"
+            );
+            Finding::warning(Rule::PassiveNode, text, place)
+        } else if let Some(file) = lost_file {
+            Finding::error(Rule::PassiveNode, format!("{call} removes the owner's file {}", file.path.display()), place)
+        } else if !owner.is_alive(id)? {
+            Finding::error(Rule::PassiveNode, format!("{call} makes IsAlive fail on the owner"), place)
+        } else {
+            continue;
+        };
+        fixture.evidence.report(finding);
+        return Ok("the owner was disturbed; see the warning".into());
+    }
+    passive.shut_down()?;
+    owner.offline(id)?;
+    fixture.close(owner, id)?;
+    Ok("the owner was not disturbed".into())
+}

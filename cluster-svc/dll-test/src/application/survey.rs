@@ -1,0 +1,181 @@
+//! Learns the processes and files of an application from two undisturbed runs. Only what both runs have counts.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+use resmon_verifier::protocol::{Kind, Process};
+
+use crate::fixture::CaseFixture;
+use crate::instrumentation::count;
+use crate::monitor_harness::Harness;
+use crate::sandbox::{Backup, Sandbox, SavedFile};
+
+const MAX_PROCESSES: usize = 4;
+/// Further processes with the same name are taken to be identical workers.
+const MAX_NAMESAKES: usize = 3;
+const MAX_FILES: usize = 8;
+/// Lets the helpers of a start exit.
+const SETTLE_TIME: Duration = Duration::from_millis(100);
+
+pub(super) struct Application {
+    /// The first is the main process.
+    pub(super) processes: Vec<AppProcess>,
+    pub(super) files: Vec<AppFile>,
+    /// One of the processes listens on a socket. This is not known under Wine.
+    pub(super) is_server: bool,
+    pub(super) library_listens: bool,
+    pub(super) sandbox: Sandbox,
+    pub(super) backup: Option<Backup>,
+}
+
+/// Identifies a process from one run to the next.
+#[derive(PartialEq, Eq)]
+pub(super) struct AppProcess {
+    pub(super) name: String,
+    /// Among the processes with this name, from 0.
+    pub(super) position: usize,
+}
+
+#[derive(PartialEq, Eq)]
+pub(super) struct AppFile {
+    pub(super) path: PathBuf,
+    pub(super) kind: FileKind,
+    pub(super) has_content: bool,
+    /// The file while the resource was online. `None` for a socket or a pipe.
+    pub(super) original: Option<SavedFile>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum FileKind {
+    /// Its first line is the id of one of the processes.
+    Pid,
+    /// It is removed when the resource stops.
+    Runtime,
+    /// It stays. The application need not work without it.
+    Data,
+}
+
+/// What one run has shown.
+struct Run {
+    processes: Vec<Process>,
+    files: BTreeMap<PathBuf, AppFile>,
+    is_server: bool,
+    library_listens: bool,
+}
+
+impl Application {
+    /// Leaves the resource offline.
+    pub(super) fn survey(fixture: &CaseFixture, harness: &mut Harness, id: u128) -> Result<Application> {
+        let terminated = Run::observe(fixture, harness, id, Harness::terminate)?;
+        let stopped = Run::observe(fixture, harness, id, Harness::offline)?;
+
+        let mut processes: Vec<AppProcess> = Vec::new();
+        for Process { name, .. } in stopped.processes {
+            let position = processes.iter().filter(|known| known.name == name).count();
+            let process = AppProcess { name, position };
+            if position < MAX_NAMESAKES && process.find(&terminated.processes).is_some() {
+                processes.push(process);
+            }
+        }
+        processes.truncate(MAX_PROCESSES);
+
+        let sandbox = Sandbox::new(&fixture.folders.application_folders());
+        let backup = sandbox.back_up();
+        let is_target = |file: &AppFile| {
+            let Some(earlier) = terminated.files.get(&file.path) else { return false };
+            match file.kind {
+                FileKind::Pid => earlier.kind == FileKind::Pid,
+                _ if processes.is_empty() => file.kind == FileKind::Runtime && earlier.kind == FileKind::Runtime,
+                // Losing a journal may corrupt the data, which only a backup can repair.
+                FileKind::Runtime => backup.is_some() || !file.has_content,
+                FileKind::Data => backup.is_some() && file.original.is_some(),
+            }
+        };
+        let mut files: Vec<AppFile> = stopped.files.into_values().filter(is_target).collect();
+        files.sort_by_key(|file| (file.kind, file.path.components().count()));
+        files.truncate(MAX_FILES);
+        Ok(Application {
+            processes,
+            files,
+            is_server: stopped.is_server,
+            library_listens: stopped.library_listens,
+            sandbox,
+            backup,
+        })
+    }
+
+    /// Whether files are all that can be seen of the resource. IsAlive must then notice their loss.
+    pub(super) fn is_files_only(&self) -> bool {
+        self.processes.is_empty() && !self.library_listens
+    }
+}
+
+impl AppProcess {
+    /// Its id in this run.
+    pub(super) fn find(&self, running: &[Process]) -> Option<u32> {
+        running.iter().filter(|process| process.name == self.name).nth(self.position).map(|process| process.id)
+    }
+}
+
+impl Run {
+    fn observe(
+        fixture: &CaseFixture,
+        harness: &mut Harness,
+        id: u128,
+        stop: fn(&mut Harness, u128) -> Result<()>,
+    ) -> Result<Run> {
+        harness.online(id)?;
+        harness.expect_alive(id, "right after Online")?;
+        harness.pause(SETTLE_TIME)?;
+        harness.wait_until_idle()?;
+        let processes = harness.processes()?;
+        let is_native = fixture.hosting.wine.is_none();
+        let is_server = is_native && listens(&processes);
+        let library_listens = count(&harness.activity()?, Kind::Listener) > 0;
+
+        let mut files = BTreeMap::new();
+        for (path, metadata) in Sandbox::new(&fixture.folders.application_folders()).list() {
+            let original = SavedFile::read(&path);
+            let pid = original.as_ref().and_then(|file| pid_in(&file.content));
+            let is_pid_file = processes.iter().any(|process| Some(process.id) == pid);
+            let kind = if is_pid_file { FileKind::Pid } else { FileKind::Data };
+            files.insert(path.clone(), AppFile { path, kind, has_content: metadata.len() > 0, original });
+        }
+        stop(harness, id)?;
+        for file in files.values_mut().filter(|file| file.kind == FileKind::Data && !file.path.exists()) {
+            file.kind = FileKind::Runtime;
+        }
+        Ok(Run { processes, files, is_server, library_listens })
+    }
+}
+
+pub(super) fn pid_in(content: &[u8]) -> Option<u32> {
+    let first_line = content.split(|byte| *byte == b'\n').next()?;
+    str::from_utf8(first_line).ok()?.trim().parse().ok()
+}
+
+/// Whether one of these Linux processes listens on a TCP or Unix socket. The tables are described in proc_net(5).
+pub(super) fn listens(processes: &[Process]) -> bool {
+    const TCP_LISTEN: &str = "0A";
+    const ACCEPTS_CONNECTIONS: &str = "00010000";
+    const STATE_COLUMN: usize = 3;
+
+    let descriptors = processes.iter().filter_map(|process| fs::read_dir(format!("/proc/{}/fd", process.id)).ok());
+    let open: Vec<PathBuf> =
+        descriptors.flatten().flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).collect();
+    [("tcp", TCP_LISTEN, 9), ("tcp6", TCP_LISTEN, 9), ("unix", ACCEPTS_CONNECTIONS, 6)].iter().any(
+        |(table, state, inode_column)| {
+            let table = fs::read(format!("/proc/net/{table}")).unwrap_or_default();
+            String::from_utf8_lossy(&table).lines().any(|row| {
+                let columns: Vec<&str> = row.split_whitespace().collect();
+                columns.get(STATE_COLUMN) == Some(state)
+                    && columns
+                        .get(*inode_column)
+                        .is_some_and(|inode| open.contains(&format!("socket:[{inode}]").into()))
+            })
+        },
+    )
+}

@@ -1,0 +1,117 @@
+//! The folders of one case: a common folder, the disks, and each node's temporary folder.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use wolfden_os::node_paths::{self, NodePaths};
+use wolfden_os::searchable_dirs;
+
+/// The library's programs may run under other accounts.
+const FOLDER_MODE: u32 = 0o755;
+/// What a real Physical Disk keeps on its device.
+pub(super) const DISK_METADATA: [&str; 2] = [".reservation", ".signature"];
+
+/// Clones share the disks and their owner.
+#[derive(Clone)]
+pub(super) struct Folders {
+    root: PathBuf,
+    role: Arc<Mutex<Role>>,
+}
+
+/// What moves from node to node with the resources.
+struct Role {
+    owner: u32,
+    /// The folder that holds each disk's contents, by the name of the disk.
+    devices: BTreeMap<String, PathBuf>,
+}
+
+/// The name of the disk that a resource depends on.
+pub(super) fn provider_disk(resource: u128) -> String {
+    format!("data{resource}")
+}
+
+pub(super) fn node_name(node: u32) -> String {
+    format!("n{node}")
+}
+
+impl Folders {
+    /// The first node starts as the owner.
+    pub(super) fn create(root: &Path) -> io::Result<Folders> {
+        let role = Role { owner: 1, devices: BTreeMap::new() };
+        let folders = Folders { root: root.to_owned(), role: Arc::new(Mutex::new(role)) };
+        searchable_dirs::create(&folders.common(), FOLDER_MODE)?;
+        folders.node(1).reset_temp_dir()?;
+        folders.move_to(1)?;
+        Ok(folders)
+    }
+
+    pub(super) fn root(&self) -> &Path {
+        &self.root
+    }
+
+    /// `{dir}`: all nodes can always reach it, like a file share.
+    pub(super) fn common(&self) -> PathBuf {
+        self.root.join("files")
+    }
+
+    /// `{temp}`: a link to the temporary folder of the node that is being called.
+    pub(super) fn temp(&self) -> PathBuf {
+        self.root.join("temp")
+    }
+
+    pub(super) fn shared(&self) -> PathBuf {
+        self.root.join("shared")
+    }
+
+    pub(super) fn node(&self, node: u32) -> NodePaths {
+        NodePaths::new(&self.shared(), &node_name(node))
+    }
+
+    /// `{disk:NAME}`. The disk is created on first use.
+    pub(super) fn disk(&self, name: &str) -> io::Result<PathBuf> {
+        if !self.role().devices.contains_key(name) {
+            self.add_disk(name, self.root.join("disks").join(name))?;
+        }
+        Ok(node_paths::volume(&self.shared(), name))
+    }
+
+    pub(super) fn add_disk(&self, name: &str, device: PathBuf) -> io::Result<()> {
+        searchable_dirs::create(&device, FOLDER_MODE)?;
+        let mut role = self.role();
+        self.node(role.owner).mount(name, &device)?;
+        role.devices.insert(name.to_owned(), device);
+        Ok(())
+    }
+
+    /// Makes a node the owner of all disks.
+    pub(super) fn move_to(&self, node: u32) -> io::Result<()> {
+        let mut role = self.role();
+        for (name, device) in &role.devices {
+            self.node(node).mount(name, device)?;
+            if role.owner != node {
+                self.node(role.owner).unmount(name)?;
+            }
+        }
+        role.owner = node;
+        node_paths::replace_link(&self.temp(), &self.node(node).temp_dir())
+    }
+
+    /// Shows the paths as a passive node would see them, until the next [`Folders::move_to`].
+    pub(super) fn show_as_passive(&self, node: u32) -> io::Result<()> {
+        let role = self.role();
+        role.devices.keys().try_for_each(|name| self.node(role.owner).unmount(name))?;
+        node_paths::replace_link(&self.temp(), &self.node(node).temp_dir())
+    }
+
+    /// The folders in which an application on the first node may keep files. Nothing outside them is ever damaged.
+    pub(super) fn application_folders(&self) -> Vec<PathBuf> {
+        let devices: Vec<PathBuf> = self.role().devices.values().cloned().collect();
+        [self.common(), self.node(1).temp_dir()].into_iter().chain(devices).collect()
+    }
+
+    fn role(&self) -> MutexGuard<'_, Role> {
+        self.role.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,163 @@
+//! Finds, damages and restores an application's files.
+//!
+//! Nothing outside the case's folders may change. So symbolic links are never followed, and a file is replaced instead of
+//! overwritten, because it may be a hard link.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Metadata};
+use std::io::{self, Write};
+use std::os::unix::fs::{MetadataExt, fchown};
+use std::path::{Path, PathBuf};
+
+use walkdir::{DirEntry, WalkDir};
+
+use crate::folders::DISK_METADATA;
+
+/// An application with more data than this gets no [`Backup`].
+const MAX_BACKUP_BYTES: u64 = 16 << 20;
+
+/// The folders whose files may be damaged, as canonical paths.
+pub(super) struct Sandbox(Vec<PathBuf>);
+
+/// A regular file as it once was.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) struct SavedFile {
+    pub(super) content: Vec<u8>,
+    permissions: fs::Permissions,
+    user: u32,
+    group: u32,
+}
+
+/// All regular files of an application that is offline.
+pub(super) struct Backup(BTreeMap<PathBuf, SavedFile>);
+
+impl SavedFile {
+    pub(super) fn read(path: &Path) -> Option<SavedFile> {
+        let metadata = fs::symlink_metadata(path)
+            .ok()
+            .filter(|metadata| metadata.is_file() && metadata.len() <= MAX_BACKUP_BYTES)?;
+        Some(SavedFile {
+            content: fs::read(path).ok()?,
+            permissions: metadata.permissions(),
+            user: metadata.uid(),
+            group: metadata.gid(),
+        })
+    }
+}
+
+impl Sandbox {
+    pub(super) fn new(folders: &[PathBuf]) -> Sandbox {
+        Sandbox(
+            folders
+                .iter()
+                .filter(|folder| !folder.is_symlink())
+                .filter_map(|folder| folder.canonicalize().ok())
+                .collect(),
+        )
+    }
+
+    /// Everything but folders and symbolic links.
+    pub(super) fn list(&self) -> BTreeMap<PathBuf, Metadata> {
+        let is_application_data = |entry: &DirEntry| !DISK_METADATA.iter().any(|name| entry.file_name() == *name);
+        let walk = |folder| {
+            WalkDir::new(folder)
+                .follow_root_links(false)
+                .same_file_system(true)
+                .into_iter()
+                .filter_entry(is_application_data)
+        };
+        self.0
+            .iter()
+            .flat_map(walk)
+            .flatten()
+            .filter(|entry| !entry.file_type().is_dir() && !entry.path_is_symlink())
+            .filter_map(|entry| Some((entry.path().to_owned(), entry.metadata().ok()?)))
+            .collect()
+    }
+
+    /// Does nothing if the file is gone, or its path no longer leads into the sandbox.
+    pub(super) fn remove(&self, path: &Path) -> io::Result<()> {
+        if !self.contains(path) {
+            return Ok(());
+        }
+        match fs::remove_file(path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            result => result,
+        }
+    }
+
+    /// Writes a file with the owner and permissions of `original`. Does nothing unless its folder is in the sandbox.
+    pub(super) fn replace(&self, path: &Path, original: &SavedFile, content: &[u8]) -> io::Result<()> {
+        if !self.contains(path) {
+            return Ok(());
+        }
+        // The application may write the file at the same time.
+        let draft = path.with_file_name(".wolfden-draft");
+        let mut file = File::create_new(&draft)?;
+        file.write_all(content)?;
+        fchown(&file, Some(original.user), Some(original.group))?;
+        file.set_permissions(original.permissions.clone())?;
+        fs::rename(draft, path)
+    }
+
+    pub(super) fn back_up(&self) -> Option<Backup> {
+        let mut files = self.list();
+        files.retain(|_, metadata| metadata.is_file());
+        if files.values().map(Metadata::len).sum::<u64>() > MAX_BACKUP_BYTES {
+            return None;
+        }
+        let saved = files.into_keys().map(|path| SavedFile::read(&path).map(|file| (path, file)));
+        saved.collect::<Option<_>>().map(Backup)
+    }
+
+    pub(super) fn restore(&self, backup: &Backup) -> io::Result<()> {
+        for (path, metadata) in self.list() {
+            if metadata.is_file() && !backup.0.contains_key(&path) {
+                self.remove(&path)?;
+            }
+        }
+        for (path, file) in &backup.0 {
+            if SavedFile::read(path).as_ref() != Some(file) {
+                self.replace(path, file, &file.content)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn contains(&self, path: &Path) -> bool {
+        let parent = path.parent().and_then(|parent| parent.canonicalize().ok());
+        parent.is_some_and(|parent| self.0.iter().any(|folder| parent.starts_with(folder)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn links_do_not_carry_damage_out_of_the_sandbox() -> io::Result<()> {
+        let (inside, outside) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let inside = inside.path().canonicalize()?;
+        let precious = outside.path().join("precious");
+        fs::write(&precious, "keep")?;
+        symlink(outside.path(), inside.join("folder"))?;
+        symlink(&precious, inside.join("soft"))?;
+        fs::hard_link(&precious, inside.join("hard"))?;
+        let sandbox = Sandbox::new(std::slice::from_ref(&inside));
+        assert_eq!(Vec::from_iter(sandbox.list().into_keys()), [inside.join("hard")]);
+
+        let backup = sandbox.back_up().expect("the files are small");
+        let original = SavedFile::read(&precious).expect("a regular file");
+        for path in ["folder/precious", "soft", "hard"].map(|name| inside.join(name)) {
+            sandbox.replace(&path, &original, b"")?;
+            sandbox.remove(&path)?;
+            assert_eq!(fs::read_to_string(&precious)?, "keep");
+        }
+        assert!(sandbox.list().is_empty());
+        sandbox.restore(&backup)?;
+        assert_eq!(fs::read_to_string(inside.join("hard"))?, "keep");
+        Ok(())
+    }
+}
