@@ -18,6 +18,7 @@ use super::fixture::{CaseFixture, describe_status, quiet_timing};
 use super::footprint::{Footprint, removed_files};
 use super::instrumentation::{STOP_TIMEOUT, count, in_service, stack_of};
 use super::monitor_harness::Harness;
+use super::sandbox::Sandbox;
 use super::{Case, CaseResult};
 
 /// A site must grow in so many rounds in a row.
@@ -82,12 +83,13 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     }
     let footprint = Footprint::learn(&mut harness, id)?;
     harness.online(id)?;
+    let processes = harness.processes()?.len();
     harness.arm(Fault::SkipTerminate)?;
     harness.close(id)?;
     footprint.expect_gone(&mut harness, "Close of a resource that is online")?;
     harness.shut_down()?;
-    let Footprint { processes, listeners, files, .. } = footprint;
-    Ok(format!("{processes} processes, {listeners} listening sockets and {} files come and go", files.len()))
+    let Footprint { listeners, files, .. } = footprint;
+    Ok(format!("watched {processes} processes, and the library's own {listeners} sockets and {} files", files.len()))
 }
 
 /// A resource before and after one way to stop it.
@@ -132,10 +134,17 @@ fn stop_and_compare(
 fn idle(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.online(id)?;
+    let temp_dir = Sandbox::new(&[fixture.folders.node(1).temp_dir()]);
+    let mut file_counts = Vec::new();
     let mut doubts = 0;
     for _ in 0..POLLS {
         doubts += usize::from(!harness.looks_alive(id)?);
         harness.expect_alive(id, "although nothing was done to it")?;
+        file_counts.push(temp_dir.list().len());
+    }
+    if file_counts.is_sorted_by(|earlier, later| earlier < later) {
+        let stack = harness.result_of("IsAlive")?;
+        harness.report(Rule::Leak, "every poll leaves another file in the temporary folder", stack);
     }
     if doubts == POLLS {
         let stack = harness.result_of("LooksAlive")?;

@@ -72,6 +72,8 @@ const REAL_BUGS: &[(&str, &str, &str, &str)] = &[
     ("F_RUN_DIR_MISSING", "damage by power failure", "lifecycle", "Online ended in a failure"),
     ("F_CRASH_ON_NEW_RESOURCE", "no properties", "crash", "NULL pointer"),
     ("M_TRUSTS_PID_FILE", "damage before failover", "bystander", "the verifier has blocked it"),
+    ("M_LEAKS_FILES", "idle", "leak", "another file"),
+    ("M_SILENT_STOP", "damage while stopping", "time-limit", "without a checkpoint"),
     ("M_NEVER_PROBES", "damage while online", "health", "IsAlive still succeeds"),
     ("M_OPEN_NEEDS_DISK", "passive node", "lifecycle", "cannot reach the disk"),
 ];

@@ -117,14 +117,22 @@ impl Bench<'_> {
     }
 
     pub(super) fn expect_true_offline(&mut self, trial: Trial<'_>, request: u64) -> Result<()> {
-        let is_dead = (trial.damage, trial.target) == (Damage::Killed, Target::Whole) || trial.damage == Damage::Stale;
         match self.outcome(request)? {
-            Some(Status::Offline) => self.harness.expect_stopped("Offline is over").map(drop),
+            Some(Status::Offline) => return self.harness.expect_stopped("Offline is over").map(drop),
+            Some(Status::Failed(_)) => {}
+            Some(_) | None => return Ok(()),
+        }
+        match trial.damage {
+            Damage::Slow => self.warning(Rule::TimeLimit, "Offline", "Offline fails instead of waiting"),
+            // Offline may leave a hung application to Terminate, or count having to kill it as a failure.
+            Damage::Frozen => Ok(()),
             // With an event handle, the resource may have failed before Offline was called.
-            Some(Status::Failed(_)) if is_dead && !self.harness.activity()?.has_event => {
+            _ if self.harness.activity()?.has_event => Ok(()),
+            Damage::Killed if trial.target != Target::Whole => Ok(()),
+            Damage::Killed | Damage::Stale => {
                 self.warning(Rule::Status, "Offline", "Offline fails although nothing is running")
             }
-            Some(_) | None => Ok(()),
+            Damage::Missing | Damage::Empty => Ok(()),
         }
     }
 }
@@ -161,16 +169,26 @@ impl Bench<'_> {
     /// Each checkpoint restarts PendingTimeout, so a call that reports them needs a limit of its own.
     pub(super) fn expect_limit(&mut self, request: u64, call: &str) -> Result<()> {
         let configured: Duration = self.limits.iter().map(|limit| limit.duration).sum();
+        // Properties that cannot be lowered would make the wait too long.
         if self.has_waited_long || configured > PATIENCE {
             return self.wait_for_outcome(request, SHORT_LIMIT).map(drop);
         }
         let allowed = if self.limits.is_empty() { DEFAULT_LIMIT } else { configured + LIMIT_MARGIN };
         let began = Instant::now();
         while began.elapsed() < allowed {
-            if self.stalls(request, PATIENCE)? || self.harness.has_outcome(self.id, request) {
+            let has_stalled = self.stalls(request, PATIENCE)?;
+            if self.harness.has_outcome(self.id, request) {
                 return Ok(());
             }
             self.has_waited_long = true;
+            if has_stalled {
+                let text = format!(
+                    "{call} waits here for {PATIENCE:?} without a checkpoint, although PendingTimeout is {SHORT_LIMIT:?}"
+                );
+                let place = self.waiting_place(call)?;
+                self.harness.evidence.report(Finding::warning(Rule::TimeLimit, text, place));
+                return Ok(());
+            }
         }
         let reason = match self.limits.first() {
             Some(limit) => format!("although {} is {:?}", limit.name, limit.duration),

@@ -74,6 +74,7 @@ const TABLE: &[(Damage, Targets, &[Moment])] = {
         (Empty,   Files(Runtime), &[Online, Stopping, PowerFailure, Failover]),
         (Killed,  EachProcess,    &[Starting, Online, Stopping]),
         (Slow,    Whole,          &[Online, Stopping]),
+        (Slow,    EachProcess,    &[Online, Stopping]),
         (Slow,    MainProcess,    &[Starting]),
         (Frozen,  Whole,          &[Starting, Online, Stopping]),
         (Frozen,  EachProcess,    &[Starting, Online, Stopping]),
@@ -155,7 +156,7 @@ fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
     Ok(match (trials.len(), moment) {
 (0, Moment::Online) => "IsAlive was NOT tested: there is no process or socket, and no file in {dir}, {disk} or {temp} that Terminate removes".into(),
 (0, _) => "there is nothing to damage".into(),
-(count, _) => format!("{completed} of {count} trials"),
+(count, _) => format!("{completed} of {count} trials, on {}", application.summary()),
 })
 }
 

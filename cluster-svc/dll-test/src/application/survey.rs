@@ -107,6 +107,15 @@ impl Application {
         })
     }
 
+    /// The names of its processes and files, for the report.
+    pub(super) fn summary(&self) -> String {
+        let processes =
+            self.processes.iter().filter(|process| process.position == 0).map(|process| process.name.as_str());
+        let files = self.files.iter().filter_map(|file| file.path.file_name()?.to_str());
+        let socket = self.library_listens.then_some("a socket");
+        processes.chain(files).chain(socket).collect::<Vec<_>>().join(", ")
+    }
+
     /// Whether files are all that can be seen of the resource. IsAlive must then notice their loss.
     pub(super) fn is_files_only(&self) -> bool {
         self.processes.is_empty() && !self.library_listens

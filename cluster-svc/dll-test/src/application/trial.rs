@@ -22,7 +22,7 @@ use crate::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 
 /// How long a slow application keeps IsAlive or Offline waiting.
 pub(super) const SHORT_DELAY: Duration = Duration::from_millis(400);
-/// The start limit while a slow start is tried.
+/// The type's limits while its application is slow.
 const LONG_LIMIT: Duration = Duration::from_secs(60);
 /// How often a starting application is searched for a process.
 const SEARCH_INTERVAL: Duration = Duration::from_micros(200);
@@ -231,7 +231,7 @@ impl<'a> Bench<'a> {
     }
 
     fn while_stopping(&mut self, trial: Trial<'_>) -> Result<bool> {
-        self.set_limits(trial.moment, SHORT_LIMIT)?;
+        self.set_limits(trial.moment, if trial.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT })?;
         // A limit that also applies to the start may now be too short.
         if self.harness.call_and_wait(self.id, EntryPoint::Online)? != Status::Online || !self.inflict(trial)? {
             return Ok(false);

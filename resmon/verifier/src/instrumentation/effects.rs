@@ -210,6 +210,7 @@ fn note_place(action: Action, site: &Arc<Site>) {
         let Some(actor) = state.actor() else { return };
         actor.last_site = Some(Arc::clone(site));
         if !matches!(action, Action::Release(_) | Action::Lock(_) | Action::Cluster(cluster_api::Action::SetLastError))
+            && site.function != "ClusWorkerCheckTerminate"
         {
             actor.last_work = Some(Arc::clone(site));
         }
