@@ -156,7 +156,10 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
         // A wait for a processor within untimed time is now left out twice. A sleep is measured by itself.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
-        if took > TIME_LIMIT {
+        // How long a program that the call has run waited for a processor is not known.
+        let has_run_program = state::with(|state| state.ledger.last_spawn_at > Some(actor.began));
+        let is_measurable = long_sleep.is_some() || !has_run_program || !is_machine_saturated();
+        if took > TIME_LIMIT && is_measurable {
             let (call, stack) = match long_sleep.or(actor.longest_call.as_ref()) {
                 Some((_, site)) => (format!(", longest in {} here", site.function), site.stack.clone()),
                 None => (String::new(), state::function_stack(function, name)),
@@ -176,6 +179,14 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
         state::with(|state| state.results.insert(name, actor.last_place()));
     }
     (result, actor)
+}
+
+/// Whether more threads want a processor than there are processors, now or over the last minute (proc_loadavg(5)).
+fn is_machine_saturated() -> bool {
+    let processors = std::thread::available_parallelism().map_or(1, usize::from) as f64;
+    let text = std::fs::read_to_string("/proc/loadavg").unwrap_or_default();
+    let fields: Vec<f64> = text.split([' ', '/']).filter_map(|field| field.parse().ok()).collect();
+    matches!(fields[..], [last_minute, _, _, now, ..] if last_minute.max(now) > processors)
 }
 
 fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {

@@ -14,7 +14,6 @@ use crate::process::{Exit, Program, Signal};
 use crate::{Error, Result, ResultExt};
 
 const CREATE_SUSPENDED: u32 = 0x4;
-const CREATE_NEW_PROCESS_GROUP: u32 = 0x200;
 const CTRL_BREAK_EVENT: u32 = 1;
 const JOB_OBJECT_EXTENDED_LIMIT_INFORMATION: i32 = 9;
 const JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE: u32 = 0x2000;
@@ -39,7 +38,6 @@ unsafe extern "system" {
     fn SetInformationJobObject(job: RawHandle, class: i32, information: *const Limits, size: u32) -> i32;
     fn AssignProcessToJobObject(job: RawHandle, process: RawHandle) -> i32;
     fn TerminateJobObject(job: RawHandle, exit_code: u32) -> i32;
-    fn GenerateConsoleCtrlEvent(event: u32, group: u32) -> i32;
     fn GetModuleHandleA(name: *const c_char) -> RawHandle;
     fn GetProcAddress(module: RawHandle, name: *const c_char) -> *const c_void;
     fn IsWow64Process(process: RawHandle, is_32_bit: *mut i32) -> i32;
@@ -85,8 +83,9 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     let mut command = Command::new(&program.path);
     command.args(&program.arguments).stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
     program.configure(&mut command);
-    // Suspended, so that it starts nothing before it is in the job.
-    let mut process = command.creation_flags(CREATE_SUSPENDED | CREATE_NEW_PROCESS_GROUP).spawn()?;
+    // Suspended, so that it starts nothing before it is in the job. It gets no process group of its own, because Wine
+    // would then ignore Ctrl+Break.
+    let mut process = command.creation_flags(CREATE_SUSPENDED).spawn()?;
     let handle = process.as_raw_handle();
     // SAFETY: both handles are open.
     if unsafe { AssignProcessToJobObject(job.as_raw_handle(), handle) == 0 || NtResumeProcess(handle) < 0 } {
@@ -141,10 +140,6 @@ impl Control {
 
     /// Sends Ctrl+Break.
     pub(crate) fn signal(&self, _signal: Signal) -> Result {
-        // SAFETY: a call that takes two numbers.
-        if unsafe { GenerateConsoleCtrlEvent(CTRL_BREAK_EVENT, self.id) } != 0 {
-            return Ok(());
-        }
         self.run_control_handlers().context("Ctrl+Break cannot be sent; use Process::stop_with")
     }
 
