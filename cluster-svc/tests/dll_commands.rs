@@ -145,7 +145,7 @@ const FAULTS: &[(&str, &str, &str)] = &[
 ];
 
 /// The cases whose faults are in `tests/system/resource_libraries/verifier.rs`.
-const CASES_OF_THE_VERIFIER: [&str; 21] = [
+const CASES_OF_THE_VERIFIER: [&str; 23] = [
     "startup",
     "all control codes",
     "changed properties",
@@ -154,13 +154,15 @@ const CASES_OF_THE_VERIFIER: [&str; 21] = [
     "nothing left running",
     "idle",
     "leaks",
-    "passive node",
     "monitor killed",
     "properties take effect",
     "unusual values",
-    "sabotage",
-    "frozen application",
-    "failed start",
+    "damage while online",
+    "damage while starting",
+    "damage while stopping",
+    "damage by power failure",
+    "damage before failover",
+    "passive node",
     "failing calls in Open",
     "failing calls in Online",
     "failing calls elsewhere",

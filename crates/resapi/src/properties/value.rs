@@ -92,7 +92,8 @@ macro_rules! property_value {
 
 property_value!(String, PathBuf, IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr:
     Format::Text, Value::Sz(text) => text.parse().map_err(invalid));
-property_value!(u8, u16, u32:
+property_value!(u32: Format::Number { max: u32::MAX }, &Value::Dword(number) => Ok(number));
+property_value!(u8, u16:
     Format::Number { max: Self::MAX as _ }, &Value::Dword(number) => number.try_into().map_err(invalid));
 property_value!(bool: Format::Number { max: 1 }, &Value::Dword(number) => Ok(number != 0));
 property_value!(Vec<String>: Format::List, Value::MultiSz(list) => Ok(list.clone()));
@@ -142,7 +143,8 @@ macro_rules! into_value {
     )+};
 }
 
-into_value!(bool, u8, u16, u32: number => Value::Dword(number.into()));
+into_value!(u32: number => Value::Dword(number));
+into_value!(bool, u8, u16: number => Value::Dword(number.into()));
 into_value!(String, IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr: text => Value::Sz(text.to_string()));
 into_value!(Vec<String>: list => Value::MultiSz(list));
 into_value!(Vec<u8>: bytes => Value::Binary(bytes));

@@ -32,6 +32,7 @@ const NAMES: [&str; 14] = [
 ];
 /// Reference 01.3.
 const TIME_LIMIT: Duration = Duration::from_millis(300);
+const SATURATED_TIME_LIMIT: Duration = Duration::from_secs(2);
 /// A poll that writes to the log this often in a row does so always.
 const LOGGING_POLLS: u32 = 12;
 /// Stands in BytesReturned until the library sets it.
@@ -156,10 +157,9 @@ fn run<R>(handle: usize, name: &'static str, function: usize, call: impl FnOnce(
         // A wait for a processor within untimed time is now left out twice. A sleep is measured by itself.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
-        // How long a program that the call has run waited for a processor is not known.
-        let has_run_program = state::with(|state| state.ledger.last_spawn_at > Some(actor.began));
-        let is_measurable = long_sleep.is_some() || !has_run_program || !is_machine_saturated();
-        if took > TIME_LIMIT && is_measurable {
+        // The call may have waited for a thread or a program, whose own wait for a processor is not known.
+        let limit = if long_sleep.is_none() && is_machine_saturated() { SATURATED_TIME_LIMIT } else { TIME_LIMIT };
+        if took > limit {
             let (call, stack) = match long_sleep.or(actor.longest_call.as_ref()) {
                 Some((_, site)) => (format!(", longest in {} here", site.function), site.stack.clone()),
                 None => (String::new(), state::function_stack(function, name)),

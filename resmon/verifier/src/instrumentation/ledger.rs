@@ -21,7 +21,6 @@ pub(super) struct Ledger {
     pub(super) files: BTreeMap<String, Arc<Site>>,
     /// Where the last process was started. Daemons, whose parents are gone, are put down to it.
     pub(super) last_spawn: Option<Entry>,
-    pub(super) last_spawn_at: Option<Instant>,
     /// What was released lately and has not been acquired again: where, by whom and when.
     pub(super) released: BTreeMap<(Kind, usize), (Arc<Site>, ActorId, Instant)>,
 }
@@ -42,7 +41,6 @@ impl State {
         let entry = Entry { site: Arc::clone(site), resource, detail, is_broken: false };
         if kind == Kind::Process {
             self.ledger.last_spawn = Some(entry.clone());
-            self.ledger.last_spawn_at = Some(Instant::now());
         }
         self.ledger.released.remove(&(kind, id));
         self.ledger.entries.insert((kind, id), entry);

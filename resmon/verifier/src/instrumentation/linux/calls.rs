@@ -141,7 +141,6 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
         Action::Fork | Action::Spawn => resource::on_service_work(site, "starts a process"),
         Action::Shell => state::with(|state| {
             state.faults.record_text(&text(arguments, 0));
-            state.ledger.last_spawn_at = Some(std::time::Instant::now());
             state.ledger.last_spawn = Some(Entry { site: Arc::clone(site), resource: 0, detail: 0, is_broken: false });
         }),
         Action::Reap { is_any } if is_any || matches!(arguments.int(0), 0 | -1) => {
