@@ -52,6 +52,10 @@ impl ChaosHarness {
         let nodes: Vec<String> = (1..=nodes).map(|number| format!("n{number}")).collect();
         let folders: Vec<PathBuf> = nodes.iter().map(|node| lab.join(node)).collect();
         folders.iter().for_each(|folder| std::fs::create_dir_all(folder).expect("the folder can be created"));
+        // The mount points are in the lab's folder, which a lab accepts only if it lists them as its nodes.
+        let record = |(name, number)| serde_json::json!({ "name": name, "number": number, "is_evicted": false });
+        let records: serde_json::Value = nodes.iter().zip(1..).map(record).collect();
+        std::fs::write(lab.join("nodes.json"), records.to_string()).expect("the file can be written");
         let disks = Disks::mount(&folders).expect("the disks can be mounted");
         let shim = Shim::compile(&folder.join("shim"), &lab, &nodes);
         ChaosHarness { nodes, probes: ExclusivityProbes::compile(&folder), shim, disks, test_dir, folder }

@@ -101,8 +101,8 @@ fn other_user_cannot_read_or_use_the_cluster() {
     let test_dir = TestDir::new();
     let other_user = OtherUser::new(&test_dir);
     // Folders that already exist with open permissions are tightened.
+    Lab::demo(&test_dir).shutdown();
     for folder in ["lab", "lab/n1", "lab/n1/run", "lab/shared"] {
-        fs::create_dir(test_dir.path().join(folder)).expect("the folder can be created");
         make_world_readable(&test_dir.path().join(folder));
     }
     let lab = Lab::demo(&test_dir);

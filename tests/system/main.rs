@@ -37,4 +37,5 @@ mod sites;
 mod subnets;
 mod time_zone;
 mod unshared_disks;
+mod user_files;
 mod windows;

@@ -191,6 +191,13 @@ impl Installer {
     }
 
     fn link(&mut self, target: &str, to: &Path) -> Result<()> {
+        // Graphviz also has a program named `cluster`.
+        let is_foreign = to.symlink_metadata().is_ok() && fs::read_link(to).ok().as_deref() != Some(Path::new(target));
+        anyhow::ensure!(
+            !is_foreign,
+            "{} does not belong to Wolfden; remove it, or choose another --root",
+            to.display()
+        );
         prepare_destination(to)?;
         std::os::unix::fs::symlink(target, to).with_context(|| to.display().to_string())?;
         self.files.push(to.to_owned());

@@ -181,7 +181,9 @@ fn run(cluster: Cluster) -> ExitCode {
         Command::Dll(args::Dll::Test(options)) => {
             let mut out = |text: &str| output::write_text(&mut std::io::stdout(), text);
             let mut err = |text: &str| output::write_text(&mut std::io::stderr(), text);
-            finish_with_code(cluster_dll_test::run(&options, common.json, &mut out, &mut err), common.json)
+            let result = error::refuse_overwriting_input(&options.file, &[&options.junit])
+                .and_then(|()| cluster_dll_test::run(&options, common.json, &mut out, &mut err));
+            finish_with_code(result, common.json)
         }
         Command::Exe(args::Exe::Help { noun }) => {
             let text = cluster_exe_syntax::help(noun.as_deref().unwrap_or_default());

@@ -60,8 +60,8 @@ impl Ledger {
         let mut text = String::new();
         file.read_to_string(&mut text)?;
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
-        file.set_len(complete as u64)?;
         let entries: Vec<LedgerEntry> = text[..complete].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
+        file.set_len(complete as u64)?;
         let latest = entries.iter().map(|entry| (entry.client, entry.sequence)).collect();
         Ok(Ledger { file, written: entries.len(), entries, latest, max_unwritten: if write_back { 200 } else { 0 } })
     }

@@ -4,7 +4,7 @@
 //! This is checked before anything starts: a copy's PID files refer to the original's processes, and its nodes would
 //! contact the original's.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::error::LabError;
 use cluster_node::store::fork_cluster::{self, ProvenanceSummary};
@@ -16,11 +16,8 @@ use cluster_node::store::identity::FILE_NAME;
 /// # Errors
 /// [`LabError::Copy`]: the original still exists, and `as_copy` was not given.
 pub(super) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<String>, LabError> {
-    let io_error = |error| LabError::Directory { path: directory.to_owned(), error };
-    let entries = std::fs::read_dir(directory).map_err(io_error)?;
-    let mut nodes: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    let mut nodes = super::node_list::node_folders(directory);
     nodes.retain(|folder| folder.join(FILE_NAME).is_file());
-    nodes.sort();
     let unusable = |error| LabError::Unusable { path: directory.to_owned(), error };
     let ProvenanceSummary { has_original, has_restored, copy_of } =
         fork_cluster::summarize_provenance(&nodes).map_err(unusable)?;

@@ -40,6 +40,8 @@ pub enum LabError {
          addresses"
     )]
     ListenAt { address: std::net::SocketAddr, error: io::Error },
+    #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
+    NotALab(PathBuf),
     /// Another lab has the directory.
     #[error(
         "a lab is already running in {path} (process {pid}, at {url}). To stop it, run `cluster --cluster {url} down`"
@@ -54,7 +56,7 @@ pub enum LabError {
     /// The node that is to be rebuilt does not exist.
     #[error("the lab has no node '{name}' to rebuild; its nodes are {}", .nodes.join(", "))]
     UnknownNode { name: String, nodes: Vec<String> },
-    #[error("{path}: {error}; specify another directory, or omit it to use a temporary directory")]
+    #[error("{path}: {error}; specify another folder with --dir")]
     Directory { path: PathBuf, error: io::Error },
     /// The folder is a copy of a lab that is still there.
     #[error(

@@ -1,10 +1,12 @@
 //! The folder of a lab belongs to one lab at a time.
 //!
+//! A new lab accepts only an empty folder. That is what entitles it to replace and delete [`OWN_ENTRIES`] by name.
+//!
 //! The lab process locks `lab.lock` in it and records its identity and address there. The OS releases the lock however
 //! the process exits, so a dead lab blocks nothing. Its leftover processes exit by themselves, and the next lab waits
 //! for them ([`terminate_orphan`](cluster_node::lifecycle::fencing::terminate_orphan)).
 
-use std::fs::{DirEntry, File};
+use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -34,7 +36,9 @@ pub(super) const OWN_ENTRIES: [&str; 10] = [
     node_list::FILE_NAME,
     LOCK_FILE,
 ];
-/// The longest content of it that is read, in bytes.
+/// Entries that the system puts into a folder which its user considers empty.
+const SYSTEM_ENTRIES: [&str; 2] = ["lost+found", ".DS_Store"];
+/// The longest content of the lock file that is read, in bytes.
 const MAX_LOCK_BYTES: u64 = 4096;
 /// How long to wait for the lab that holds the folder to mark itself as stopping, before the new one is refused.
 const HOLDER_GRACE: Duration = Duration::from_secs(2);
@@ -47,6 +51,8 @@ pub(super) struct LabDir {
     pub(super) path: PathBuf,
     /// The user did not name it, so it is removed at the end.
     is_temporary: bool,
+    /// A lab created the folder itself, and not only its contents.
+    is_created_by_lab: bool,
     lock: File,
 }
 
@@ -58,6 +64,9 @@ struct LockHolder {
     url: String,
     /// The lab is shutting down.
     is_ending: bool,
+    /// As in [`LabDir`]. Each lab passes it on to the next one.
+    #[serde(default)]
+    is_created_by_lab: bool,
 }
 
 /// Whether a lab holds this folder now.
@@ -71,7 +80,8 @@ impl LabDir {
     /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in it.
     ///
     /// # Errors
-    /// [`LabError::AlreadyRunning`] when a lab runs there; nothing was touched. [`LabError::Directory`].
+    /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] when the folder holds something
+    /// else; nothing was touched. [`LabError::Directory`].
     pub(super) async fn acquire(requested: Option<&Path>) -> Result<LabDir, LabError> {
         let path = match requested {
             Some(path) => path.to_owned(),
@@ -80,6 +90,10 @@ impl LabDir {
                 .keep(),
         };
         let io_error = |error| LabError::Directory { path: path.clone(), error };
+        let is_new = !path.exists();
+        if !is_new && !is_empty(&path).map_err(io_error)? && !is_lab(&path) {
+            return Err(LabError::NotALab(path));
+        }
         if private_files::prepare_user_dir(&path).map_err(io_error)? {
             // Other accounts pass through it to the disks.
             searchable_dirs::allow_search(&path).map_err(io_error)?;
@@ -106,14 +120,14 @@ impl LabDir {
                 Err(Errno::WOULDBLOCK | Errno::INTR) => {}
                 Err(errno) => return Err(io_error(errno.into())),
             }
-            let holder = LockHolder::read(&mut lock);
+            let holder = LockHolder::read(&mut lock).unwrap_or_default();
             match holder {
                 LockHolder { pid, is_ending: true, .. } if !has_printed => {
                     has_printed = true;
                     print_line!("the lab of process {pid} is shutting down in {}; waiting for it", path.display());
                 }
                 LockHolder { is_ending: true, .. } => {}
-                LockHolder { pid, url, is_ending: false } => {
+                LockHolder { pid, url, is_ending: false, .. } => {
                     let Some(remaining) = polls_left.checked_sub(1) else {
                         return Err(LabError::AlreadyRunning { path, pid, url });
                     };
@@ -122,8 +136,13 @@ impl LabDir {
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+
+        let is_created_by_lab = is_new || LockHolder::read(&mut lock).is_some_and(|last| last.is_created_by_lab);
+        let folder = LabDir { path: path.clone(), is_temporary: requested.is_none(), is_created_by_lab, lock };
+        // This marks the folder as a lab before anything else is put there, so that a failed start can be repeated.
+        folder.write_holder("", false)?;
         private_files::create_dir(&path.join("shared")).map_err(io_error)?;
-        Ok(LabDir { path, is_temporary: requested.is_none(), lock })
+        Ok(folder)
     }
 
     /// Writes the lab's address, and whether it is shutting down, into the lock file.
@@ -131,7 +150,12 @@ impl LabDir {
     /// # Errors
     /// [`LabError::Directory`].
     pub(super) fn write_holder(&self, url: &str, is_ending: bool) -> Result<(), LabError> {
-        let holder = LockHolder { pid: std::process::id(), url: url.to_owned(), is_ending };
+        let holder = LockHolder {
+            pid: std::process::id(),
+            url: url.to_owned(),
+            is_ending,
+            is_created_by_lab: self.is_created_by_lab,
+        };
         let write = || {
             let text = serde_json::to_vec(&holder).map_err(io::Error::other)?;
             let mut lock = &self.lock;
@@ -142,19 +166,14 @@ impl LabDir {
         write().map_err(|error| LabError::Directory { path: self.path.clone(), error })
     }
 
-    /// The folders of the nodes that the lab had here.
-    fn node_folders(&self) -> impl Iterator<Item = DirEntry> + use<> {
-        let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
-        entries.filter(|entry| has_node(&entry.path()))
-    }
-
     /// How many networks the nodes in this folder share; 0 when they have one address each.
     pub(super) fn network_count(&self) -> u32 {
-        let identities = self.node_folders().filter_map(|node| Identity::load(&node.path()).ok().flatten());
+        let folders = node_list::node_folders(&self.path);
+        let identities = folders.iter().filter_map(|folder| Identity::load(folder).ok().flatten());
         identities.filter_map(|identity| u32::try_from(identity.interfaces.len()).ok()).max().unwrap_or(0)
     }
 
-    /// Deletes the folders of these nodes and what else a lab makes, and the folder itself unless something else is in it.
+    /// Deletes the folders of these nodes and what else a lab makes, and the folder itself if a lab created it.
     /// Nothing of the lab may still run.
     pub(super) fn delete(&self, nodes: &[String]) {
         for path in nodes.iter().map(String::as_str).chain(OWN_ENTRIES).map(|name| self.path.join(name)) {
@@ -163,8 +182,10 @@ impl LabDir {
                 tracing::warn!("{} was not removed: {error}", path.display());
             }
         }
-        // What the user has put there stays.
-        let _ = std::fs::remove_dir(&self.path);
+        if self.is_created_by_lab {
+            // This fails if the user has put something there.
+            let _ = std::fs::remove_dir(&self.path);
+        }
     }
 
     /// Unlocks the folder, and removes it if it is temporary. Nothing of the lab may still run.
@@ -180,17 +201,37 @@ impl LabDir {
     }
 }
 
+fn is_empty(folder: &Path) -> io::Result<bool> {
+    for entry in std::fs::read_dir(folder)? {
+        let entry = entry?;
+        // Another lab may be starting at this moment.
+        let is_unwritten_lock = entry.file_name() == LOCK_FILE && entry.metadata()?.len() == 0;
+        if !is_unwritten_lock && !SYSTEM_ENTRIES.iter().any(|name| entry.file_name() == *name) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Judges by the content of the files, because a project may have files with the same names. A backup of a lab may lack
+/// the lock file.
+fn is_lab(folder: &Path) -> bool {
+    let has_lock = File::open(folder.join(LOCK_FILE)).is_ok_and(|mut lock| LockHolder::read(&mut lock).is_some());
+    let has_list = folder.join(node_list::FILE_NAME).exists();
+    has_lock || (has_list && node_list::load(folder).is_ok_and(|nodes| !nodes.is_empty()))
+}
+
 /// Whether this folder holds a node, or what is left of one.
 pub(super) fn has_node(dir: &Path) -> bool {
     dir.join("identity.json").exists() || dir.join("store").exists()
 }
 
 impl LockHolder {
-    /// Returns the default if the lab has not written the file yet.
-    fn read(lock: &mut File) -> LockHolder {
+    /// Returns `None` if no lab has written the file.
+    fn read(lock: &mut File) -> Option<LockHolder> {
         let mut text = Vec::new();
         let result = lock.rewind().and_then(|()| lock.take(MAX_LOCK_BYTES).read_to_end(&mut text));
-        result.ok().and_then(|_| serde_json::from_slice(&text).ok()).unwrap_or_default()
+        result.ok().and_then(|_| serde_json::from_slice(&text).ok())
     }
 }
 

@@ -1,15 +1,16 @@
 //! Which nodes a lab has. `nodes.json` in its folder keeps them, since a node's own folder may be lost or rebuilt.
 
 use std::io::{self, ErrorKind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use cluster_api::names;
+use cluster_node::lifecycle::start::is_node_folder;
 use cluster_node::net::join::check_node_name;
 use cluster_node::store::identity::replace_file;
 use serde::{Deserialize, Serialize};
 
 use super::error::{LabError, NameError};
-use super::lab_dir::{OWN_ENTRIES, has_node};
+use super::lab_dir::OWN_ENTRIES;
 use super::networks::node_number;
 use super::options::{DEFAULT_NODES, LabOptions, MAX_NODES};
 
@@ -48,10 +49,18 @@ pub(super) fn save(directory: &Path, records: &[NodeRecord]) -> io::Result<()> {
     replace_file(&directory.join(FILE_NAME), &serde_json::to_vec(records)?)
 }
 
+/// The folders of a lab's nodes, sorted. Other folders, such as a backup that the user keeps there, are left out.
+#[must_use]
+pub fn node_folders(directory: &Path) -> Vec<PathBuf> {
+    let records = load(directory).unwrap_or_else(|_| from_folders(directory));
+    let mut folders: Vec<PathBuf> = records.iter().map(|record| directory.join(&record.name)).collect();
+    folders.sort();
+    folders
+}
+
 fn from_folders(directory: &Path) -> Vec<NodeRecord> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    // After `cluster repair` all nodes but one have only the store that was put aside.
-    let nodes = entries.filter(|entry| has_node(&entry.path()) || entry.path().join("store.aside-1").exists());
+    let nodes = entries.filter(|entry| is_node_folder(&entry.path()));
     let mut names: Vec<String> = nodes.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.retain(|name| check_node_name(name).is_ok());
     names.sort_by_key(|name| (node_number(name), name.clone()));
@@ -80,8 +89,7 @@ pub(super) fn extend(
     }
     for _ in present..count {
         let name = next_name(&records, &options.node_prefix);
-        check_node_name(&name).map_err(NameError::from)?;
-        records.push(NodeRecord { name, number: next_number(&records), is_evicted: false });
+        records.push(new_record(&records, name, directory)?);
     }
     Ok(records)
 }
@@ -166,9 +174,10 @@ mod tests {
     #[test]
     fn nodes_are_found_by_their_folders_without_the_file() {
         let temp = tempfile::tempdir().expect("temp dir");
-        for folder in ["n10/store", "n2/store.aside-1", "n1/store", "shared"] {
-            std::fs::create_dir_all(temp.path().join(folder)).expect("created");
+        for name in ["n10", "n2", "n1"] {
+            cluster_node::lifecycle::start::claim_node_folder(&temp.path().join(name)).expect("created");
         }
+        std::fs::create_dir_all(temp.path().join("src/store")).expect("created");
         let mut records = load(temp.path()).expect("there is no file");
         assert_eq!(records.iter().map(|record| record.name.clone()).collect::<Vec<_>>(), words("n1 n2 n10"));
         records[1].is_evicted = true;

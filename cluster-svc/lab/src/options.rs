@@ -20,7 +20,7 @@ const HEARTBEAT_SCALING_NODES: u32 = 16;
 /// The default number of nodes in a new lab.
 pub(super) const DEFAULT_NODES: u32 = 3;
 /// The name of a new cluster, unless it is given one.
-pub(super) const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
+pub const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
 /// How long a service that ended unexpectedly stays down: what the service control manager is usually set to.
 const DEFAULT_RESTART_DELAY: Duration = Duration::from_secs(15);
 

@@ -177,25 +177,27 @@ impl Summary {
             |text: &str| text.replace(&format!("library \"{absolute}\""), &format!("library \"{relative}\""));
 
         let text = portable(&finding.scenario);
-        let file = chosen.map_or_else(|| unused_file(finding.violation.invariant.name(), &text), Path::to_owned);
+        let file =
+            chosen.map_or_else(|| unused_file(finding.violation.invariant.name(), "scenario", &text), Path::to_owned);
         fs::write(&file, text).with_path(&file)?;
-        let trusted = file.with_extension("trusted.scenario");
-        self.scenario_file = Some(file);
         if let Some(consequence) = &self.consequence {
-            fs::write(&trusted, portable(&consequence.scenario)).with_path(&trusted)?;
+            let text = portable(&consequence.scenario);
+            let trusted = unused_file(&file.with_extension("").to_string_lossy(), "trusted.scenario", &text);
+            fs::write(&trusted, text).with_path(&trusted)?;
             self.consequence_file = Some(trusted);
         }
+        self.scenario_file = Some(file);
         Ok(())
     }
 }
 
-/// `STEM.scenario`, with a number if that would replace the regression test of another flaw.
-fn unused_file(stem: &str, text: &str) -> PathBuf {
-    let mut file = PathBuf::from(format!("{stem}.scenario"));
+/// `STEM.EXTENSION`, with a number if that would replace the regression test of another flaw.
+fn unused_file(stem: &str, extension: &str, text: &str) -> PathBuf {
+    let mut file = PathBuf::from(format!("{stem}.{extension}"));
     let mut number = 1;
     while fs::read(&file).is_ok_and(|other| other != text.as_bytes()) {
         number += 1;
-        file = PathBuf::from(format!("{stem}-{number}.scenario"));
+        file = PathBuf::from(format!("{stem}-{number}.{extension}"));
     }
     file
 }

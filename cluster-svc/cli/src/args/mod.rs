@@ -597,9 +597,9 @@ pub struct Demo {
 /// `cluster up`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Up {
-    /// The cluster folder. If the folder already contains a cluster, the command starts that cluster [default with
-    /// --name: ~/.local/state/wolfden/clusters/NAME]
-    #[arg(long, required_unless_present = "name")]
+    /// The lab's folder, which must be new or empty. If the folder already contains a lab, the command starts that lab
+    /// [default: ~/.local/state/wolfden/clusters/NAME]
+    #[arg(long)]
     pub dir: Option<PathBuf>,
     /// Options for the lab's nodes, networks and disks
     #[command(flatten)]

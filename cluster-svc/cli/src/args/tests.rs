@@ -174,7 +174,7 @@ fn invalid_arguments_are_rejected() {
     assert_eq!(kind(&["demo", "--nodes", "0"]), Some(ErrorKind::ValueValidation));
     assert_eq!(kind(&["demo", "--nodes", "2", "--node", "east"]), Some(ErrorKind::ArgumentConflict));
     assert_eq!(kind(&["up", "--name", "../elsewhere"]), Some(ErrorKind::ValueValidation));
-    assert_eq!(kind(&["up", "--detach"]), Some(ErrorKind::MissingRequiredArgument));
+    assert_eq!(kind(&["up", "--detach"]), None);
     assert_eq!(kind(&["group", "move", "SQL", "n2", "--node", "n3"]), Some(ErrorKind::ArgumentConflict));
     assert_eq!(kind(&["status", "--wait", "soon"]), Some(ErrorKind::ValueValidation));
 }

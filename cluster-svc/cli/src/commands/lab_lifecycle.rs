@@ -1,14 +1,14 @@
 //! `cluster demo`, `cluster up`, `cluster down` and `cluster lab list`: labs as a whole.
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use cluster_api::codes::win32;
 use cluster_client::discovery::state_folder;
-use cluster_lab::{LabOptions, LabRecord, Rebuild};
+use cluster_lab::{DEFAULT_CLUSTER_NAME, LabOptions, LabRecord, Rebuild};
 use cluster_server::rest::exposure::Exposure;
 use cluster_view::lab::EndRequest;
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ pub(crate) fn up(Up { dir, setup, rebuild, as_copy }: Up, is_json: bool) -> Resu
         Some(None) => Rebuild::Damaged,
         Some(Some(node)) => Rebuild::Node(node),
     };
-    let dir = dir.map_or_else(|| prepare_folder_for_name(setup.name.as_deref().unwrap_or_default()), Ok)?;
+    let dir = dir.map_or_else(|| prepare_folder_for_name(setup.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME)), Ok)?;
     run(setup, LabOptions { dir: Some(dir), rebuild, as_copy, ..LabOptions::default() }, is_json)
 }
 
@@ -143,7 +143,8 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
         );
         return Err(state_not_reached(win32::ERROR_TIMEOUT, message));
     }
-    let (directory, is_kept) = (&lab.directory, Path::new(&lab.directory).exists());
+    let directory = &lab.directory;
+    let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
     session.print(&json!({ "Directory": directory, "Deleted": !is_kept }), || match (is_kept, delete) {
         (false, _) => "The lab has stopped and its files were deleted.\n".to_owned(),
         (true, true) => {

@@ -68,10 +68,10 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
     if dir.join(FILE_NAME).exists() {
         return Ok(vec![dir.to_owned()]);
     }
-    let entries = std::fs::read_dir(dir)?;
-    let mut folders: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
+    // This reports a folder that is missing or unreadable.
+    std::fs::read_dir(dir)?;
+    let mut folders = cluster_lab::node_folders(dir);
     folders.retain(|folder| folder.join(FILE_NAME).exists() || folder.join("store").is_dir());
-    folders.sort();
     if folders.is_empty() {
         bail!("no node was found; specify a lab folder (`cluster up --dir`) or a node folder");
     }

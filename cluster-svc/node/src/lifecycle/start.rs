@@ -13,6 +13,7 @@ use cluster_engine::replica::{EntryBody, LogEntry, ReplicaError, StoredState};
 use cluster_engine::state::policy::characteristics;
 use cluster_engine::state::{ClusterState, CoreSpec, FormSpec, FormType, FunctionalLevel, LogBatch};
 use cluster_engine::{Engine, EngineConfig, Lineage};
+use resmon::wine_session::SERVICE_LOCK;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use wolfden_os::{lab_clock, private_files};
@@ -53,6 +54,48 @@ pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
 
 /// The name of the store in a node's directory.
 pub(crate) const STORE_DIR: &str = "store";
+
+/// What a node creates, replaces or deletes in its folder, also with a further extension, as in `store.new`.
+const OWN_ENTRIES: [&str; 9] = [
+    STORE_DIR,
+    identity::FILE_NAME,
+    "authority.pem",
+    "cluster.token",
+    "cmrp.json",
+    "file-server.login",
+    "log",
+    "run",
+    "wine",
+];
+
+/// Whether a Cluster service has used this folder. Its identity and its store may be damaged or missing.
+#[must_use]
+pub fn is_node_folder(directory: &Path) -> bool {
+    directory.join("run").join(SERVICE_LOCK).exists() || matches!(Identity::load(directory), Ok(Some(_)))
+}
+
+/// Makes `directory` a node's folder, unless it is one already. Unrelated files may be there, as in a home folder.
+///
+/// # Errors
+/// `AlreadyExists` if the node would replace or delete something that is in the folder; nothing was touched. Otherwise
+/// as [`NodeDirs::create`].
+pub fn claim_node_folder(directory: &Path) -> io::Result<()> {
+    if is_node_folder(directory) {
+        return Ok(());
+    }
+    for entry in fs::read_dir(directory).into_iter().flatten() {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if OWN_ENTRIES.iter().any(|own| name == *own || name.starts_with(&format!("{own}."))) {
+            let text =
+                format!("a node would overwrite '{name}' in this folder; specify a new or empty folder with --dir");
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, text));
+        }
+    }
+
+    // The lock file marks the folder at once, so that a failed start can be repeated.
+    let lock = NodeDirs::create(directory)?.run.join(SERVICE_LOCK);
+    private_files::open_options().append(true).create(true).open(lock).map(drop)
+}
 
 /// The folders of a node, all below its directory.
 #[derive(Clone, Debug)]

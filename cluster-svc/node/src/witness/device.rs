@@ -270,7 +270,8 @@ impl Device {
             let path = self.folder.join(&own_name);
             atomic_files::replace(&path, &to_json(&request)).map_err(io_error_at(&path))?;
             // Nothing of an earlier incarnation runs any more. What cannot be removed does no harm.
-            for earlier in names.iter().filter(|name| name.starts_with(&prefix) && **name != own_name) {
+            let incarnation_of = |name: &str| name.strip_prefix(&prefix)?.strip_suffix(".json")?.parse::<u64>().ok();
+            for earlier in names.iter().filter(|name| incarnation_of(name).is_some() && **name != own_name) {
                 let _ = fs::remove_file(self.folder.join(earlier));
             }
         }

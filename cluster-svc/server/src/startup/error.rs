@@ -14,6 +14,7 @@ use cluster_node::clock::Clock;
 use cluster_node::event_loop::NodeError;
 use cluster_node::lifecycle::fencing::ServiceLockError;
 use cluster_node::lifecycle::start::StartError;
+use cluster_node::lifecycle::start::is_node_folder;
 use cluster_node::log::LogWriter;
 use cluster_node::net::join::{JoinError, NodeNameError};
 use cluster_node::security::cluster_secret::SECRET_VARIABLE;
@@ -260,7 +261,10 @@ impl ServiceError {
     /// Appends the error to the node's cluster log, if that exists; a stopped service cannot be queried.
     pub(super) fn log(&self, directory: &Path, launcher: Launcher) {
         let file = directory.join("log").join("cluster.log");
-        if let Some((log, thread)) = file.exists().then(|| LogWriter::open(&file, Clock::start()).ok()).flatten() {
+        if is_node_folder(directory)
+            && file.exists()
+            && let Ok((log, thread)) = LogWriter::open(&file, Clock::start())
+        {
             let event = self.event_id().map(|id| format!(" (event {id})")).unwrap_or_default();
             log.error("CS", format!("{self}{}{event}", self.remedy(launcher)));
             drop(log);

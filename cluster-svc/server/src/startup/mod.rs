@@ -35,7 +35,7 @@ use crate::rest::{Authenticator, read_only_token_check};
 use cluster_node::clock::Clock;
 use cluster_node::event_loop::NodeExit;
 use cluster_node::lifecycle::fencing::ServiceLock;
-use cluster_node::lifecycle::start::{self, NodeDirs, NodeOptions};
+use cluster_node::lifecycle::start::{self, NodeDirs, NodeOptions, claim_node_folder};
 use cluster_node::log::{LogThread, LogWriter};
 use cluster_node::net::join;
 use cluster_node::net::lab_endpoints;
@@ -311,6 +311,10 @@ struct PreparedService {
 
 /// Locks the node's folder, binds its ports and establishes its identity.
 async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> {
+    // A lab creates the folders of its nodes itself.
+    if !options.lab {
+        claim_node_folder(&options.dir).map_err(ServiceError::at_path(&options.dir))?;
+    }
     let folders = NodeDirs::create(&options.dir).map_err(ServiceError::at_path(&options.dir))?;
     let shared_dir = create_shared_dir(options, &folders).map_err(ServiceError::SharedDir)?;
     let clock = Clock::start();

@@ -23,7 +23,7 @@ use cluster_view::states::ResourceState;
 use cluster_view::{ConfigurationView, DifferenceView, RefusalView, WantedQuorum, rfc3339};
 
 use crate::args::{Apply, Export, Import};
-use crate::error::{PathContext, into_usage_error, state_not_reached, usage_error};
+use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error};
 use crate::output::{self, write_text};
 use crate::scenario::report_assets;
 use crate::session::Session;
@@ -156,6 +156,9 @@ fn done_message(view: &ConfigurationView) -> &'static str {
 /// Reads the exports of a Windows cluster and writes a configuration document, an event history or an HTML timeline.
 /// Needs no running cluster.
 pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Write) -> Result<u8> {
+    for file in &options.files {
+        refuse_overwriting_input(file, &[&options.output, &options.history, &options.html])?;
+    }
     let imported = read_sources(options)?;
     let mut text = format_findings(&imported.findings);
     if let Some(path) = &options.history {

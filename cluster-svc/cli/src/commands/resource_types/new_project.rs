@@ -40,7 +40,7 @@ pub(crate) fn link(project: &Path, is_copy: bool, is_json: bool, out: &mut dyn W
 fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     let names = Names::parse(&options.name).map_err(into_usage_error)?;
     let folder = options.dir.join(&names.package);
-    if folder.exists() {
+    if folder.exists() || folder.is_symlink() {
         bail!("{} already exists; choose another name, or another location with --dir", folder.display());
     }
     let (language, test) = match options.language {
@@ -79,6 +79,7 @@ fn sdk_parent(variable: impl Fn(&str) -> Option<OsString>) -> Result<PathBuf> {
 /// Makes or replaces the project's link to this build's SDK, and returns the SDK's folder.
 fn link_to_sdk(project: &Path, sdk_parent: &Path) -> Result<PathBuf> {
     let link = project.join(sdk::LINK_NAME);
+    refuse_foreign_link(&link)?;
     if link.is_symlink() {
         fs::remove_file(&link).with_path(&link)?;
     } else if link.exists() {
@@ -96,6 +97,7 @@ fn link_to_sdk(project: &Path, sdk_parent: &Path) -> Result<PathBuf> {
 fn copy_sdk(project: &Path) -> Result<PathBuf> {
     fs::metadata(project).with_path(project)?;
     let copy = project.join(sdk::LINK_NAME);
+    refuse_foreign_link(&copy)?;
     let is_sdk = copy.join("resapi-sys-mock/include/resapi.h").is_file() && !copy.join("cluster-svc").exists();
     if copy.exists() && !copy.is_symlink() && !is_sdk {
         bail!("{} is not a copy of Wolfden's SDK; move or rename it first", copy.display());
@@ -108,6 +110,14 @@ fn copy_sdk(project: &Path) -> Result<PathBuf> {
     }
     fs::rename(staging.path(), &copy).with_path(&copy)?;
     Ok(copy)
+}
+
+/// A link is replaced only if it leads to an SDK, or dangles because that SDK was removed.
+fn refuse_foreign_link(link: &Path) -> Result<()> {
+    if link.is_symlink() && link.exists() && !link.join("resapi-sys-mock").is_dir() {
+        bail!("{} is not a link to Wolfden's SDK; move or rename it first", link.display());
+    }
+    Ok(())
 }
 
 /// Returns the folder of this build's SDK. A new one appears complete or not at all; in an existing one, files that were
