@@ -25,8 +25,7 @@ const RESOURCE_FILES: [&str; 2] = ["sample-script.state", "hello.txt"];
 /// The permission of group and others to pass through a folder.
 const SEARCH_ONLY: u32 = 0o011;
 /// The folders on the way to the demo's disks, and what group and others may do there.
-const DISK_FOLDERS: [(&str, u32); 9] = [
-    ("shared/temp", SEARCH_ONLY),
+const DISK_FOLDERS: [(&str, u32); 8] = [
     ("shared/volumes", SEARCH_ONLY),
     ("shared/mounts", SEARCH_ONLY),
     ("shared/disks", SEARCH_ONLY),
@@ -75,9 +74,6 @@ fn collect_exposed_paths(folder: &Path, exposed: &mut Vec<String>) {
         // Other accounts may pass through to a disk and look at its root, but not into what the cluster keeps there.
         let allowed = DISK_FOLDERS.iter().find(|(end, _)| entry.path().ends_with(end)).map_or(0, |(_, bits)| *bits);
         let allowed = if folder.ends_with("shared/mounts") { SEARCH_ONLY } else { allowed };
-        // A node's temporary folder is like /tmp: everybody may add files, and only their owners may remove them.
-        let is_sticky = metadata.mode() & 0o1000 != 0;
-        let allowed = if folder.ends_with("shared/temp") && is_sticky { 0o077 } else { allowed };
         if metadata.mode() & 0o077 & !allowed != 0 && !is_resource_file {
             exposed.push(format!("{:o} {}", metadata.mode() & 0o777, entry.path().display()));
         }

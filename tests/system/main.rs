@@ -18,6 +18,7 @@ mod group_dependencies;
 mod growing_lab;
 mod history;
 mod invalid_requests;
+mod lab_independence;
 mod listeners;
 mod metrics;
 mod platforms;

@@ -14,8 +14,7 @@ use cluster_node::wine::standalone_session::StandaloneSession;
 use cluster_sim::arbitration::{Algorithm, Entry, Error, MonitorEvent, Monitors};
 use resmon_verifier::protocol::Fault;
 use resmon_verifier::symbols::Symbols;
-use tempfile::TempDir;
-use wolfden_os::private_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use crate::author_inputs::Property;
 use crate::evidence::SharedEvidence;
@@ -76,7 +75,7 @@ struct RealMonitors {
     elapsed: Duration,
     events: VecDeque<(u32, MonitorEvent)>,
     /// Last, so that it is removed after the monitors have exited.
-    _folder: TempDir,
+    _folder: ScratchDir,
 }
 
 struct Node {
@@ -102,7 +101,7 @@ impl RealMonitors {
         properties: &BTreeMap<String, String>,
         symbols: &Arc<Mutex<Symbols>>,
     ) -> Result<RealMonitors> {
-        let folder = private_files::temp_dir("wolfden-arbitration-")?;
+        let folder = ScratchDir::for_programs("wolfden-arbitration-")?;
         let properties = properties.iter().map(|(name, value)| Property::parse(&typed_assignment(name, value)));
         let mut fixture = CaseFixture {
             folders: Folders::create(folder.path())?,

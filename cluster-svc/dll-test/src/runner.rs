@@ -11,8 +11,8 @@ use cluster_node::wine::standalone_session::StandaloneSession;
 use resmon_verifier::protocol::{Finding, SiteId, Stack};
 use resmon_verifier::rules::{Rule, Severity};
 use resmon_verifier::symbols::Symbols;
-use tempfile::TempDir;
-use wolfden_os::{private_files, searchable_dirs};
+use wolfden_os::private_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use super::author_inputs::{HelperCommands, Property};
 use super::evidence::{Evidence, SharedEvidence};
@@ -69,7 +69,7 @@ pub(super) struct Runner<'a> {
     has_verifier: bool,
     hangs: u32,
     question: Option<String>,
-    folder: TempDir,
+    folder: ScratchDir,
 }
 
 /// One run of a case.
@@ -91,9 +91,7 @@ impl<'a> Runner<'a> {
         let wine = (!is_built_in && is_windows_dll(dll_name))
             .then(|| StandaloneSession::start(dll_name).map(Arc::new))
             .transpose()?;
-        let folder = private_files::temp_dir("wolfden-dll-test-").context("no folder for the test")?;
-        // The library's programs may run under other accounts.
-        searchable_dirs::allow_search(folder.path())?;
+        let folder = ScratchDir::for_programs("wolfden-dll-test-").context("no folder for the test")?;
         Ok(Runner {
             options,
             folder,

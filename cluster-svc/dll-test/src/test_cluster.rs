@@ -20,8 +20,8 @@ use cluster_engine::state::properties::{Profile, Timing};
 use cluster_lab::{LabOptions, RunningLab};
 use cluster_view::code_name;
 use resapi_sys_mock::abi::ClusterResourceOnline;
-use tempfile::TempDir;
 use tokio::sync::oneshot;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use super::folders::{DISK_METADATA, Folders, provider_disk};
 use super::instrumentation::POLL_PAUSE;
@@ -40,7 +40,7 @@ pub(super) struct TestCluster {
     ids: Mutex<BTreeMap<u128, Guid>>,
     _lab: LabThread,
     /// Holds the contents of the disks, and so must outlive the lab.
-    devices: TempDir,
+    devices: ScratchDir,
 }
 
 /// Stops the lab when dropped.
@@ -75,8 +75,7 @@ impl TestCluster {
         let lab = LabThread { stop: Some(stop), thread: Some(thread) };
         started?;
         let session = Session::open(&url, None).map_err(|code| anyhow!("it answers {}", code_name(code)))?;
-        let devices = wolfden_os::private_files::temp_dir("wolfden-disks-")?;
-        wolfden_os::searchable_dirs::allow_search(devices.path())?;
+        let devices = ScratchDir::for_programs("wolfden-disks-")?;
         let cluster =
             TestCluster { devices, url, session, type_name: type_name.into(), ids: Mutex::default(), _lab: lab };
         cluster.execute(Operation::CreateGroup { id: Guid::NIL, name: GROUP_NAME.into(), group_type: None })?;

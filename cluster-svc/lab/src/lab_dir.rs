@@ -9,6 +9,7 @@
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use cluster_node::security::certificate_authority;
@@ -16,22 +17,22 @@ use cluster_node::store::identity::Identity;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
+use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_os::{private_files, searchable_dirs};
 
 use super::error::LabError;
-use super::{banner, cloud_witness, detach, library_check, networks, node_list, print_line};
+use super::{banner, cloud_witness, detach, networks, node_list, print_line};
 
 /// The lock, and who holds it.
 const LOCK_FILE: &str = "lab.lock";
 /// What a lab makes in its folder, beside the folders of its nodes.
-pub(super) const OWN_ENTRIES: [&str; 10] = [
+pub(super) const OWN_ENTRIES: [&str; 9] = [
     "shared",
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
     cloud_witness::FOLDER,
     cluster_client::token::FILE_NAME,
     detach::LOG_FILE,
-    library_check::TEMP_DIR,
     networks::LAYOUT_FILE,
     node_list::FILE_NAME,
     LOCK_FILE,
@@ -49,8 +50,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(super) struct LabDir {
     /// Its canonical path.
     pub(super) path: PathBuf,
-    /// The user did not name it, so it is removed at the end.
-    is_temporary: bool,
+    /// Holds the nodes' temporary folders. It is not below `path`, which other accounts may be unable to reach.
+    pub(super) temp_root: PathBuf,
+    /// What [`LabDir::release`] removes: `temp_root`, and `path` if the user did not name it.
+    scratch_dirs: Mutex<Vec<ScratchDir>>,
     /// A lab created the folder itself, and not only its contents.
     is_created_by_lab: bool,
     lock: File,
@@ -83,12 +86,20 @@ impl LabDir {
     /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] when the folder holds something
     /// else; nothing was touched. [`LabError::Directory`].
     pub(super) async fn acquire(requested: Option<&Path>) -> Result<LabDir, LabError> {
+        let temp_error = |error| LabError::Directory { path: std::env::temp_dir(), error };
+        let temp_dir = ScratchDir::for_programs("wolfden-nodes-").map_err(temp_error)?;
+        let temp_root = temp_dir.path().to_owned();
+        let mut scratch_dirs = vec![temp_dir];
         let path = match requested {
             Some(path) => path.to_owned(),
-            None => private_files::temp_dir("wolfden-lab-")
-                .map_err(|error| LabError::Directory { path: std::env::temp_dir(), error })?
-                .keep(),
+            None => {
+                let scratch = ScratchDir::new("wolfden-lab-").map_err(temp_error)?;
+                let path = scratch.path().to_owned();
+                scratch_dirs.push(scratch);
+                path
+            }
         };
+
         let io_error = |error| LabError::Directory { path: path.clone(), error };
         let is_new = !path.exists();
         if !is_new && !is_empty(&path).map_err(io_error)? && !is_lab(&path) {
@@ -138,7 +149,8 @@ impl LabDir {
         }
 
         let is_created_by_lab = is_new || LockHolder::read(&mut lock).is_some_and(|last| last.is_created_by_lab);
-        let folder = LabDir { path: path.clone(), is_temporary: requested.is_none(), is_created_by_lab, lock };
+        let folder =
+            LabDir { path: path.clone(), temp_root, scratch_dirs: Mutex::new(scratch_dirs), is_created_by_lab, lock };
         // This marks the folder as a lab before anything else is put there, so that a failed start can be repeated.
         folder.write_holder("", false)?;
         private_files::create_dir(&path.join("shared")).map_err(io_error)?;
@@ -188,14 +200,9 @@ impl LabDir {
         }
     }
 
-    /// Unlocks the folder, and removes it if it is temporary. Nothing of the lab may still run.
+    /// Unlocks the folder, and removes the temporary folders. Nothing of the lab may still run.
     pub(super) fn release(&self) {
-        if self.is_temporary
-            && self.path.exists()
-            && let Err(error) = std::fs::remove_dir_all(&self.path)
-        {
-            tracing::warn!("{} was not removed: {error}", self.path.display());
-        }
+        self.scratch_dirs.lock().unwrap_or_else(PoisonError::into_inner).clear();
         // If unlocking fails, the lock is released when the process exits.
         let _ = flock(&self.lock, FlockOperation::Unlock);
     }

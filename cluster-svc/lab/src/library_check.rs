@@ -5,7 +5,6 @@
 //! leaves go in a temporary folder.
 
 use std::convert::Infallible;
-use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +26,6 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
-use wolfden_os::private_files;
 
 use super::lab_state::LabState;
 use super::node_process::to_pid;
@@ -36,8 +34,6 @@ use super::node_process::to_pid;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 /// Short, so that a disconnected client is noticed soon.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
-/// Where temporary files of the library go, in the folder of the lab.
-pub(super) const TEMP_DIR: &str = "check";
 
 /// The process group of the running check.
 pub(super) struct CheckProcess {
@@ -69,7 +65,7 @@ pub(super) async fn check(State(lab): State<Arc<LabState>>, body: Bytes) -> Resp
 }
 
 pub(super) async fn test_arbitration(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
-    let scenario = lab.directory.join(TEMP_DIR).join("finding.scenario").display().to_string();
+    let scenario = lab.folder.temp_root.join("finding.scenario").display().to_string();
     respond(match parse_json_body::<ArbitrationTest>(&body) {
         Ok(test) => (lab.library_of(&test.resource_type).await)
             .and_then(|library| CheckRun::start(&lab, &test.resource_type, &test.to_args(&library, &scenario))),
@@ -108,7 +104,6 @@ struct CheckRun {
     /// Its last line on standard error.
     last_line: String,
     deadline: Instant,
-    folder: PathBuf,
 }
 
 impl CheckRun {
@@ -125,11 +120,8 @@ impl CheckRun {
             );
             return Err(Refusal::new(win32::ERROR_BUSY, text));
         }
-        let folder = lab.directory.join(TEMP_DIR);
-        private_files::create_dir(&folder).map_err(spawn_error)?;
         let mut child = Command::new(std::env::current_exe().map_err(spawn_error)?)
             .args(args)
-            .env("TMPDIR", &folder)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -148,7 +140,7 @@ impl CheckRun {
         });
         let progress = BufReader::new(stderr).lines();
         let (lab, deadline, last_line) = (Arc::clone(lab), Instant::now() + CHECK_TIMEOUT, String::new());
-        Ok(CheckRun { lab, child, progress, report, last_line, deadline, folder })
+        Ok(CheckRun { lab, child, progress, report, last_line, deadline })
     }
 
     /// The next event: its kind and its data.
@@ -183,8 +175,6 @@ impl Drop for CheckRun {
         if let Some(checker) = self.lab.state().checker.take() {
             checker.kill();
         }
-        // Its monitors exit a moment later; what they still write is removed after the next check, or with the lab.
-        let _ = std::fs::remove_dir_all(&self.folder);
     }
 }
 

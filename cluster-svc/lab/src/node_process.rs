@@ -348,7 +348,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .open(folder.join("service.err"))
         .map_err(io_error)?;
     let (program, base_args) = lab.service_command.split_first().ok_or(NodeFailure::NoProgram)?;
-    let paths = NodePaths::new(&lab.directory.join("shared"), name);
+    let paths = NodePaths::new(&lab.folder.temp_root, name);
     if let Err(error) = paths.reset_temp_dir() {
         tracing::warn!("{} was not emptied: {error}", paths.temp_dir().display());
     }

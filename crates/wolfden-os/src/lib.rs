@@ -25,6 +25,8 @@ pub mod programs;
 #[cfg(unix)]
 pub mod random;
 #[cfg(unix)]
+pub mod scratch_dir;
+#[cfg(unix)]
 pub mod searchable_dirs;
 #[cfg(unix)]
 pub mod timed_calls;

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `mounts/NODE/DISK` | A link to the disk, which works only while that node owns it |
 //! | `volumes/DISK` | A link to the owner's mount point: one path for all nodes, like a drive letter |
-//! | `temp/NODE` | The node's temporary folder |
+//! | `temp/NODE` | The node's temporary folder. A lab has it below a temporary folder instead |
 //!
 //! Names must be valid file names. All errors are those of the file system.
 

@@ -85,14 +85,6 @@ pub fn temp_dir_in(parent: &Path, prefix: &str) -> io::Result<TempDir> {
     tempfile::Builder::new().prefix(prefix).permissions(Permissions::from_mode(FOLDER_MODE)).tempdir_in(parent)
 }
 
-/// [`temp_dir_in`] the system's temporary folder.
-///
-/// # Errors
-/// File system errors.
-pub fn temp_dir(prefix: &str) -> io::Result<TempDir> {
-    temp_dir_in(&std::env::temp_dir(), prefix)
-}
-
 /// Makes this user's file or folder private.
 ///
 /// # Errors

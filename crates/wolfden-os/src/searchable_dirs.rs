@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn only_new_folders_get_their_mode() {
         let mode = |path: &Path| fs::metadata(path).expect("exists").mode() & 0o777;
-        let temp = crate::private_files::temp_dir("searchable-").expect("created");
+        let temp = crate::private_files::temp_dir_in(&std::env::temp_dir(), "searchable-").expect("created");
         let (parent, folder) = (temp.path().join("a"), temp.path().join("a/b"));
         create(&folder, 0o775).expect("created");
         create(&folder, 0o700).expect("there already");

@@ -20,8 +20,8 @@ use cluster_api::{Guid, NodeId, Time, names};
 use cluster_sim::World;
 use cluster_sim::world::external_host::{ExternalHost, HostedCall};
 use resmon::protocol::{LogComponent, RequestId, ToMonitor};
-use tempfile::TempDir;
 use wolfden_os::node_paths::NodePaths;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use crate::Fault;
 use crate::error::StepError;
@@ -85,7 +85,7 @@ struct PendingWrite {
 pub(crate) struct ResourceHost {
     /// Before `dir`, so that the processes end before their files are removed.
     hosted: BTreeMap<Key, HostedResource>,
-    dir: TempDir,
+    dir: ScratchDir,
     report_sender: Sender<(u64, Option<Report>)>,
     reports: Receiver<(u64, Option<Report>)>,
     pub(crate) libraries: Vec<Library>,
@@ -113,7 +113,7 @@ pub(crate) struct ResourceHost {
 
 impl ResourceHost {
     pub(crate) fn new() -> ResourceHost {
-        let dir = tempfile::tempdir().expect("a test needs a writable temporary directory");
+        let dir = ScratchDir::for_programs("wolfden-test-").expect("a test needs a writable temporary directory");
         let (report_sender, reports) = channel();
         ResourceHost {
             hosted: BTreeMap::new(),

@@ -16,6 +16,7 @@ use cluster_node::wine::standalone_session::StandaloneSession;
 use cluster_view::code_name;
 use resmon::protocol::{DelayedImport, InspectedType, LibraryInspection, VersionNegotiation};
 use serde_json::{Value, json};
+use wolfden_os::scratch_dir::ScratchDir;
 
 use super::library_info::LibraryInfo;
 use crate::args::Inspect;
@@ -63,7 +64,7 @@ pub(crate) fn run(options: &Inspect, is_json: bool, out: &mut dyn Write) -> Resu
 fn inspect_in_monitor(dll_name: &str, options: &Inspect, bytes: &[u8]) -> Result<LibraryInspection> {
     let mut names = options.types.clone();
     names.extend(super::library_info::find_strings(bytes).into_iter().filter(|text| !options.types.contains(text)));
-    let dir = wolfden_os::private_files::temp_dir("wolfden-dll-inspect-").context("cannot create a folder")?;
+    let dir = ScratchDir::for_programs("wolfden-dll-inspect-").context("cannot create a folder")?;
     let wine = is_windows_dll(dll_name).then(|| StandaloneSession::start(dll_name)).transpose()?;
     let preload = cluster_dll_test::sanitizer_runtime(Path::new(dll_name))?;
     // Must outlive the monitor: dropping it ends the Wine session.

@@ -15,6 +15,7 @@ use cluster_engine::Lineage;
 use cluster_engine::replica::{StoredState, StoredStateError};
 use cluster_engine::state::ClusterCopy;
 use wolfden_os::private_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use super::identity::{Identity, IdentityError};
 use super::{NodeStoreError, StoreFile, journal, replace_store};
@@ -59,7 +60,7 @@ pub fn create(directory: &Path, backup: &Path) -> Result<u64, BackupError> {
         return Err(BackupError::Exists(backup.to_owned()));
     }
     let parent = backup.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let staging = private_files::temp_dir_in(parent, ".wolfden-backup-").map_err(io_error)?;
+    let staging = ScratchDir::new_in(parent, ".wolfden-backup-").map_err(io_error)?;
     let stored = copy_store(directory, staging.path(), &identity)?;
     identity.save(staging.path())?;
     fs::rename(staging.path(), backup).map_err(io_error)?;

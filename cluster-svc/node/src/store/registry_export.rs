@@ -15,7 +15,8 @@ use clusreg::store::{Db, HiveStore, StoreError, TreeOp};
 use cluster_api::Time;
 use cluster_engine::replica::RaftSnapshot;
 use cluster_engine::state::ClusterState;
-use wolfden_os::{atomic_files, private_files};
+use wolfden_os::atomic_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use crate::clock::Clock;
 use crate::lifecycle::start::STORE_DIR;
@@ -98,7 +99,7 @@ impl RegistryCopy {
             return Err(RegistryCopyError::NoCopy);
         }
         // sled writes to a store that it opens, and truncates a damaged one.
-        let scratch = private_files::temp_dir("wolfden-registry-")?;
+        let scratch = ScratchDir::new("wolfden-registry-")?;
         copy_files(&folder, scratch.path())?;
         let (hive_store, hive) = Db::open(scratch.path()).and_then(HiveStore::open)?;
         let position = hive_store.db().get(META_TREE, POSITION_KEY)?.ok_or(RegistryCopyError::NoCopy)?;

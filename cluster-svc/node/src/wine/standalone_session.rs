@@ -1,9 +1,9 @@
 //! A standalone Wine environment for commands that load a DLL: `cluster dll inspect` and `cluster dll test`.
 //!
 //! Like a node's, its prefix is a copy of the user's template. It is created next to the template, so Wine's files can
-//! be hard links, and removed on exit. If a command is killed, the next one cleans up.
+//! be hard links, and removed however the command ends.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -11,8 +11,8 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
 use resmon::wine_session::KeeperLine;
-use rustix::fs::{FlockOperation, flock};
 use wolfden_os::private_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use super::error::WineError;
 use super::host_selection::{HostingError, WineHosting, windows_path};
@@ -24,9 +24,6 @@ use crate::own_executable;
 /// What monitors of a command call their node.
 const NODE_NAME: &str = "n1";
 
-/// Held by the command as long as its folder is in use.
-const LOCK_FILE: &str = "lock";
-
 /// How long Wine may take to end.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -36,10 +33,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub struct StandaloneSession {
     executable: PathBuf,
     installation: Installation,
-    folder: PathBuf,
+    folder: ScratchDir,
     environment: Vec<(&'static str, std::ffi::OsString)>,
     keeper: Child,
-    _lock: File,
 }
 
 impl StandaloneSession {
@@ -59,18 +55,16 @@ impl StandaloneSession {
     pub fn start_for(dll_name: Option<&str>) -> Result<StandaloneSession, HostingError> {
         let executable = own_executable().map_err(WineError::OwnExecutable)?;
         let cache = prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
-        let (folder, lock) = create_session_dir(&cache.join("commands"))?;
-        let prefix = folder.join(prefix::PREFIX_DIR);
+        let folder = create_session_dir(&cache.join("commands"))?;
+        let prefix = folder.path().join(prefix::PREFIX_DIR);
         let wine = WineHosting::new(executable.clone(), prefix.clone());
-        let checked = dll_name.map(|name| wine.monitor_kind(name)).transpose().and_then(|_| Ok(wine.installation()?));
-        let ready = folder.join("ready");
-        let started = checked.and_then(|installation| {
-            let environment = launch::environment(NODE_NAME, &installation, &prefix, &wine.search_dirs(), &ready);
-            let keeper = start_keeper(&executable, &environment)?;
-            Ok((installation, environment, keeper))
-        });
-        let (installation, environment, keeper) = started.inspect_err(|_| remove_session_dir(&folder))?;
-        let session = StandaloneSession { executable, installation, folder, environment, keeper, _lock: lock };
+        dll_name.map(|name| wine.monitor_kind(name)).transpose()?;
+        let installation = wine.installation()?;
+
+        let ready = folder.path().join("ready");
+        let environment = launch::environment(NODE_NAME, &installation, &prefix, &wine.search_dirs(), &ready);
+        let keeper = start_keeper(&executable, &environment)?;
+        let session = StandaloneSession { executable, installation, folder, environment, keeper };
         fs::write(&ready, "").map_err(|error| WineError::ReadyFile { path: ready.clone(), error })?;
         Ok(session)
     }
@@ -78,7 +72,7 @@ impl StandaloneSession {
     /// The command that runs one of Wolfden's Windows programs in the session, with an option and a file of this system.
     pub fn program_command(&self, program: &str, option: &str, file: &Path) -> Command {
         let mut command = self.installation.loader_command();
-        prefix::set_wine_env(&mut command, &self.folder.join(prefix::PREFIX_DIR))
+        prefix::set_wine_env(&mut command, &self.folder.path().join(prefix::PREFIX_DIR))
             .arg(windows_path(&self.installation.windows_dir.join(program)))
             .arg(option)
             .arg(windows_path(file));
@@ -87,7 +81,8 @@ impl StandaloneSession {
 
     /// Makes any `wine` that `command` runs use this session.
     pub fn join(&self, command: &mut Command) {
-        prefix::set_wine_env(command, &self.folder.join(prefix::PREFIX_DIR)).env("WINE", &self.installation.loader);
+        prefix::set_wine_env(command, &self.folder.path().join(prefix::PREFIX_DIR))
+            .env("WINE", &self.installation.loader);
     }
 
     /// The command that starts a monitor in the Wine session, without its connection settings.
@@ -102,7 +97,7 @@ impl Drop for StandaloneSession {
     fn drop(&mut self) {
         // The keeper process exits on EOF.
         drop(self.keeper.stdin.take());
-        let prefix = self.folder.join(prefix::PREFIX_DIR);
+        let prefix = self.folder.path().join(prefix::PREFIX_DIR);
         let server = prefix::wineserver_path(&self.installation.loader);
         for flag in ["-k", "-w"] {
             let mut command = Command::new(&server);
@@ -112,7 +107,6 @@ impl Drop for StandaloneSession {
             }
         }
         wait_or_kill(&mut self.keeper);
-        remove_session_dir(&self.folder);
     }
 }
 
@@ -129,32 +123,11 @@ fn wait_or_kill(child: &mut Child) {
     let _ = child.wait();
 }
 
-/// Creates and locks a folder for this command, and removes those of commands that have exited.
-fn create_session_dir(parent: &Path) -> Result<(PathBuf, File), WineError> {
+fn create_session_dir(parent: &Path) -> Result<ScratchDir, WineError> {
     let io_error = |error| WineError::directory(parent, error);
-    let open = |path: PathBuf| OpenOptions::new().write(true).create(true).truncate(false).open(path).map_err(io_error);
     // The folder may be in a world-writable directory.
     private_files::create_dir(parent).map_err(io_error)?;
-    // A new folder is briefly unlocked, so creation and removal are serialized by a lock on the parent.
-    let parent_lock = open(parent.join(LOCK_FILE))?;
-    prefix::lock_exclusive(&parent_lock).map_err(io_error)?;
-    for entry in fs::read_dir(parent).map_err(io_error)?.flatten().filter(|entry| entry.path().is_dir()) {
-        let is_abandoned = File::open(entry.path().join(LOCK_FILE))
-            .is_ok_and(|lock| flock(&lock, FlockOperation::NonBlockingLockExclusive).is_ok());
-        if is_abandoned {
-            remove_session_dir(&entry.path());
-        }
-    }
-    let folder = parent.join(wolfden_os::random::token());
-    private_files::create_dir(&folder).map_err(io_error)?;
-    let lock = open(folder.join(LOCK_FILE))?;
-    prefix::lock_exclusive(&lock).map_err(io_error)?;
-    Ok((folder, lock))
-}
-
-/// What cannot be removed now is removed by the next command.
-fn remove_session_dir(folder: &Path) {
-    let _ = fs::remove_dir_all(folder);
+    ScratchDir::new_in(parent, "session-").map_err(io_error)
 }
 
 /// Starts the process that keeps the Wine session alive, and waits until the session is ready.
@@ -193,17 +166,6 @@ fn start_keeper(executable: &Path, environment: &[(&'static str, std::ffi::OsStr
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn abandoned_session_dirs_are_removed() {
-        let parent = tempfile::tempdir().expect("temp dir");
-        let (first, lock) = create_session_dir(parent.path()).expect("created");
-        let (second, _lock) = create_session_dir(parent.path()).expect("created");
-        assert!(first.is_dir() && second.is_dir(), "both are in use");
-        drop(lock);
-        let (third, _lock) = create_session_dir(parent.path()).expect("created");
-        assert!(!first.exists() && second.is_dir() && third.is_dir());
-    }
 
     #[test]
     fn keeper_failure_reports_its_last_output() {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use serde_json::json;
+use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_scaffold::{File, Language, Names, project, sdk};
 
 use crate::args::{LanguageArg, NewType};
@@ -102,13 +103,14 @@ fn copy_sdk(project: &Path) -> Result<PathBuf> {
     if copy.exists() && !copy.is_symlink() && !is_sdk {
         bail!("{} is not a copy of Wolfden's SDK; move or rename it first", copy.display());
     }
-    let staging = tempfile::tempdir_in(project).with_path(project)?;
-    write_files(staging.path(), &sdk::files())?;
+    let scratch = ScratchDir::new_in(project, ".wolfden-sdk-").with_path(project)?;
+    let staging = scratch.path().join("sdk");
+    write_files(&staging, &sdk::files())?;
     if copy.is_symlink() || copy.exists() {
         // Of a link, this removes only the link.
         fs::remove_dir_all(&copy).with_path(&copy)?;
     }
-    fs::rename(staging.path(), &copy).with_path(&copy)?;
+    fs::rename(&staging, &copy).with_path(&copy)?;
     Ok(copy)
 }
 
@@ -128,9 +130,10 @@ fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
         return write_files(&sdk_dir, &files).map(|()| sdk_dir);
     }
     fs::create_dir_all(parent).with_path(parent)?;
-    let staging = tempfile::tempdir_in(parent).with_path(parent)?;
-    write_files(staging.path(), &files)?;
-    match fs::rename(staging.path(), &sdk_dir) {
+    let scratch = ScratchDir::new_in(parent, ".wolfden-sdk-").with_path(parent)?;
+    let staging = scratch.path().join("sdk");
+    write_files(&staging, &files)?;
+    match fs::rename(&staging, &sdk_dir) {
         // Another process may have unpacked the SDK first.
         Err(error) if !sdk_dir.is_dir() => Err(error).with_path(&sdk_dir),
         Ok(()) | Err(_) => Ok(sdk_dir),

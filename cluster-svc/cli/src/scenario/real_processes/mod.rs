@@ -46,12 +46,14 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
+use wolfden_os::scratch_dir::ScratchDir;
 
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
 use self::single_host_invariant::SingleHostCheck;
 use crate::error::PathContext;
 
+const DIRECTORY_PREFIX: &str = "wolfden-scenario-";
 /// How much later than in the simulator an expectation may be met.
 const TOLERANCE: Duration = Duration::from_secs(3);
 /// Added to the time limit of every wait in a script.
@@ -102,7 +104,8 @@ struct RealRunner {
     interrupt: watch::Receiver<bool>,
     directory: PathBuf,
     library: PathBuf,
-    keep: bool,
+    /// Removes `directory`; `None` if that is to be kept.
+    _scratch: Option<ScratchDir>,
     clock: Clock,
     lab: Option<RunningLab>,
     /// The lab time of `begin`.
@@ -157,8 +160,12 @@ impl RealRunner {
             }
             interrupt_sender.send_replace(true);
         });
-        let directory = private_files::temp_dir_in(&options.folder, "wolfden-scenario-");
-        let directory = directory.with_path(&options.folder)?.keep();
+        let (directory, scratch) = if options.keep {
+            (private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?.keep(), None)
+        } else {
+            let scratch = ScratchDir::new_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?;
+            (scratch.path().to_owned(), Some(scratch))
+        };
         let clock = Clock::start();
         let cluster = ScenarioCluster {
             client: LabClient::default(),
@@ -175,13 +182,12 @@ impl RealRunner {
             last_write: None,
             is_forced: false,
         };
-        let (library, keep) = (options.library.clone(), options.keep);
         Ok(RealRunner {
             runtime,
             interrupt,
             directory,
-            library,
-            keep,
+            library: options.library.clone(),
+            _scratch: scratch,
             clock,
             lab: None,
             began_at: None,
@@ -210,7 +216,7 @@ impl RealRunner {
         }
     }
 
-    /// Stops the lab, and removes its directory unless it is to be kept.
+    /// Stops the lab.
     fn close(&mut self) {
         self.entries = self.cluster.listener.entries();
         if let Some(lab) = self.lab.take() {
@@ -223,11 +229,6 @@ impl RealRunner {
                 let is_interrupted = *self.interrupt.borrow();
                 if is_interrupted { lab.abandon().await } else { lab.stop().await }
             });
-        }
-        if !self.keep
-            && let Err(error) = std::fs::remove_dir_all(&self.directory)
-        {
-            tracing::warn!("{} was not removed: {error}", self.directory.display());
         }
     }
 
@@ -274,7 +275,7 @@ impl RealRunner {
 impl Drop for RealRunner {
     /// Cleans up after an error or a panic.
     fn drop(&mut self) {
-        if self.lab.is_some() || (!self.keep && self.directory.exists()) {
+        if self.lab.is_some() {
             self.close();
         }
     }

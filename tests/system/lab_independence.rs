@@ -1,0 +1,71 @@
+//! A lab does not depend on other labs or on how it was started, and leaves nothing behind.
+
+use test_requirements::requires;
+
+use crate::platforms::run;
+
+const FUNCTIONS: &str = r#"
+chmod 755 .
+mkdir -m 1777 tmp
+export TMPDIR=$PWD/tmp
+# The test's shell is process 1.
+nothing_runs() { ps -e -o pid=,state=,comm= >processes; ! grep -Ev '^ *1 | Z | ps$' processes; }
+nothing_is_left() { nothing_runs && test -z "$(ls -A tmp)"; }
+# Runs a shell script as the application of a new role.
+start_role() {
+    printf '#!/bin/sh\ncd %s\n%s\nexec sleep 600\n' "$PWD" "$1" >app
+    chmod +x app
+    cluster group create G
+    cluster resource create App --group G --type 'Generic Application' --param "CommandLine=$PWD/app"
+    cluster group online G --wait
+}
+# Does what Ctrl-C does to a command, as soon as a process matches the pattern.
+interrupt() {
+    local pattern=$1; shift
+    setsid env --default-signal "$@" &
+    eventually pgrep -f "$pattern"
+    kill -INT -- -$!
+    wait $! || true
+}
+"#;
+
+#[requires(namespaces, ip, procps)]
+#[test]
+fn interrupted_commands_leave_no_process_or_temporary_file() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        interrupt '^sleep 600' cluster dll test clusres.dll --type 'Generic Application' --property 'CommandLine=sleep 600'
+        eventually nothing_is_left
+        interrupt '[m]onitor --connect' cluster arbitration test "$BUILT/libarbitration_algorithms.so" --type 'Timed Lease' --real
+        eventually nothing_is_left
+        interrupt '[s]ervice run' cluster demo
+        eventually nothing_is_left
+        interrupt '[s]ervice run' cluster up --dir lab --detach
+        eventually nothing_is_left
+        test -f lab/nodes.json
+
+        cluster demo >output &
+        eventually grep -q Ctrl-C output
+        kill -KILL $!
+        eventually nothing_is_left"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn temporary_folder_works_for_another_account() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        mkdir -m 700 private
+        for folder in tmp private missing; do
+            TMPDIR=$PWD/$folder cluster up --name SHOP --nodes 1 --detach
+            start_role "setpriv --reuid 65534 --regid 65534 --clear-groups mktemp >$folder.out 2>&1"
+            eventually test -s $folder.out
+            test -f "$(<$folder.out)"
+            cluster down --delete
+            test ! -e "$(<$folder.out)"
+        done"#,
+    ]);
+}
