@@ -108,3 +108,27 @@ fn up_needs_no_options_and_delete_removes_only_a_folder_that_a_lab_created() {
         shows 'files were deleted' cluster down --delete
         rmdir mine"#]);
 }
+
+#[requires(namespaces, ip)]
+#[test]
+fn verifier_gives_a_library_only_the_authors_paths_and_its_own() {
+    run(&[r#"
+        chmod 755 .
+        mkdir 'my tmp'
+        cat >script <<END
+#!/bin/sh
+case \$1 in Online | Offline | Terminate)
+    printf '%s\n' "\$(pwd -P)" \${RESOURCE_SCRATCH:-empty} "\${RESOURCE_DATA:-empty}" >>$PWD/paths
+esac
+END
+        chmod +x script
+        for case in properties values; do
+            TMPDIR="$PWD/my tmp" cluster dll test clusres.dll --type 'Generic Script' --only $case \
+                --property "ScriptFilepath=$PWD/script" --property 'Scratch={dir}/s-{}' --property 'Data=/srv/my data'
+        done
+        grep -q -e '-changed$' paths
+        test "$(grep -v ^/tmp/wolfden-dll-test- paths | cut -c -80 | sort -u)" = '/srv/my data'
+
+        shows "give the full path: $PWD/script" cluster dll test clusres.dll --type 'Generic Script' \
+            --only polls --property ScriptFilepath=./script"#]);
+}

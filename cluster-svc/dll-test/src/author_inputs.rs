@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -61,6 +62,10 @@ impl Property {
         let property = Property { name: name.to_owned(), kind, text: text.to_owned() };
         property.with_numbers(1, text).map_err(|error| invalid(&error_text(&error)))?;
         Ok(property)
+    }
+
+    pub(super) fn is_text(&self) -> bool {
+        [ValueType::SZ, ValueType::EXPAND_SZ, ValueType::MULTI_SZ].contains(&self.kind)
     }
 
     pub(super) fn differs_by_resource(&self) -> bool {
@@ -197,6 +202,18 @@ const KILL_ON_EOF_WRAPPER: &str =
 /// As [`Property::parse`].
 pub(super) fn parse_properties(options: &LibraryTest) -> Result<Vec<Property>> {
     options.properties.iter().map(|arg| Property::parse(arg)).collect()
+}
+
+/// For a test that has failed: a line about the first `--property` that names a file in the user's working folder.
+pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
+    let values = arguments.iter().filter_map(|argument| Some(argument.split_once('=')?.1));
+    let path =
+        values.flat_map(str::split_whitespace).map(Path::new).find(|path| path.is_relative() && path.exists())?;
+    Some(format!(
+        "The library runs in a temporary folder. If it needs {}, give the full path: {}\n",
+        path.display(),
+        path.canonicalize().ok()?.display()
+    ))
 }
 
 /// For a test that has failed: a line about the first `--property` that looks like a number, and was stored as text.

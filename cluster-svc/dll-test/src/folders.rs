@@ -51,7 +51,7 @@ impl Folders {
         &self.root
     }
 
-    /// `{dir}`: all nodes can always reach it, like a file share.
+    /// `{dir}`: all nodes can always reach it, like a file share. It is also the working folder of the monitors.
     pub(super) fn common(&self) -> PathBuf {
         self.root.join("files")
     }
@@ -109,6 +109,18 @@ impl Folders {
     pub(super) fn application_folders(&self) -> Vec<PathBuf> {
         let devices: Vec<PathBuf> = self.role().devices.values().cloned().collect();
         [self.common(), self.node(1).temp_dir()].into_iter().chain(devices).collect()
+    }
+
+    /// Whether every path in `text` stays inside the case's folders, however a program splits the text into words.
+    pub(super) fn contain_paths_in(&self, text: &str) -> bool {
+        let mut words = text.split(|letter: char| letter.is_whitespace() || "=:;,\"'".contains(letter));
+        words.all(|word| {
+            // A path may follow an option directly, as in `-d/srv`, or begin with a variable.
+            let may_be_absolute =
+                word.starts_with(['/', '\\', '~', '$', '%']) || (word.starts_with('-') && word.contains('/'));
+            let is_below_root = Path::new(word).parent().is_some_and(|parent| parent.starts_with(&self.root));
+            !word.contains("..") && (is_below_root || !may_be_absolute)
+        })
     }
 
     fn role(&self) -> MutexGuard<'_, Role> {

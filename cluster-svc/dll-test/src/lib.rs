@@ -163,6 +163,8 @@ pub fn run(options: &LibraryTest, is_json: bool, out: Printer<'_>, progress: Pri
         format!("{}\n", report.to_json())
     } else {
         let hint = author_inputs::hint_at_untyped_number(&options.properties).filter(|_| report.has_failed());
+        let path_hint = author_inputs::hint_at_relative_path(&options.properties);
+        let hint = path_hint.filter(|_| report.has_failed() || !is_testable).or(hint);
         format!("\n{}{}{}\n", report.findings_text(), hint.unwrap_or_default(), report.summary())
     })?;
     if let Some(path) = &options.junit {

@@ -127,7 +127,7 @@ impl Harness {
             (clusres::environment::NODE_VARIABLE, node.clone()),
         ];
         environment.extend(paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())));
-        let mut process = MonitorProcess::start(hosting, &address.to_string(), &environment)?;
+        let mut process = MonitorProcess::start(hosting, &address.to_string(), &folders.common(), &environment)?;
         let monitor =
             MonitorConnection::accept(&listener, token.clone()).with_context(|| process.end().0.trim().to_owned())?;
         process.id = monitor.process_id;

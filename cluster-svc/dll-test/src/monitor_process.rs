@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -43,8 +44,13 @@ pub(super) struct MonitorProcess {
 }
 
 impl MonitorProcess {
-    /// Starts a monitor that connects to `address`.
-    pub(super) fn start(hosting: &Hosting, address: &str, environment: &[(&str, String)]) -> Result<MonitorProcess> {
+    /// Starts a monitor that connects to `address`. Its library's relative paths lead into `working_dir`.
+    pub(super) fn start(
+        hosting: &Hosting,
+        address: &str,
+        working_dir: &Path,
+        environment: &[(&str, String)],
+    ) -> Result<MonitorProcess> {
         let mut command = match &hosting.wine {
             Some(wine) => {
                 let mut command = wine.monitor_command();
@@ -63,6 +69,7 @@ impl MonitorProcess {
             }
         };
         command.args(["--connect", address]).envs(environment.iter().cloned()).stderr(Stdio::piped());
+        command.current_dir(working_dir).env("PWD", working_dir).env_remove("OLDPWD");
         let mut child = command.spawn().context("a monitor cannot be started")?;
         let supervised_status = child.stdout.take().map(|stdout| {
             let (sender, receiver) = channel();

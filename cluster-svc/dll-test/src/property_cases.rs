@@ -17,6 +17,7 @@ use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
 use resmon_verifier::protocol::{Command, Fault, Finding, Recording};
 use resmon_verifier::rules::Rule;
 
+use super::author_inputs::Property;
 use super::control_cases::read_private_properties;
 use super::fixture::{CaseFixture, quiet_timing};
 use super::footprint::Footprint;
@@ -98,9 +99,11 @@ fn text_of(value: &Value) -> Option<&str> {
     if let Value::Sz(text) | Value::ExpandSz(text) = value { Some(text) } else { None }
 }
 
-/// The property's text with an ending. An empty one becomes a path in the case's folder, since it may be used as one.
+/// The property's text with an ending. Any text may be used as a path, so a text that is empty or leads out of the
+/// case's folders is replaced with a path inside them.
 fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Option<Value> {
-    let old = property.value.as_ref().and_then(text_of).filter(|text| !text.is_empty());
+    let old = property.value.as_ref().and_then(text_of);
+    let old = old.filter(|text| !text.is_empty() && fixture.folders.contain_paths_in(text));
     let text = old.map_or_else(
         || format!("{}/value{ending}", fixture.folders.common().display()),
         |old| format!("{old}{ending}"),
@@ -293,11 +296,17 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     fixture.evidence.lock().is_injecting_faults = true;
     let mut harness = fixture.open_on(1, id).context("a resource is created before its properties can be set")?;
     describe(&mut harness, id)?;
-    let outcome = try_online(&mut harness, id)?;
-    if outcome == Some(true) {
-        harness.expect_alive(id, "right after an Online without properties")?;
+
+    // In place of the author's text, the library would use empty text or a default, and either may lead to real files.
+    let mut summary = "opened and configured";
+    if !fixture.properties.iter().any(Property::is_text) {
+        if try_online(&mut harness, id)? == Some(true) {
+            harness.expect_alive(id, "right after an Online without properties")?;
+            summary = "opened; Online works with defaults";
+        }
+        harness.terminate(id)?;
     }
-    harness.terminate(id)?;
+
     // This is how a cluster configures a new resource. The type may refuse a list that is still incomplete.
     for property in &fixture.properties {
         let stored = property.value(id, &fixture.folders)?;
@@ -308,7 +317,7 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
         }
     }
     fixture.close(harness, id)?;
-    Ok(format!("opened; Online {}", if outcome == Some(true) { "works with defaults" } else { "does not succeed" }))
+    Ok(summary.into())
 }
 
 /// Whether Online succeeds; `None` if it is still pending after a while.
@@ -455,7 +464,11 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
             .chain(LONG_TEXTS.map(|length| "x".repeat(length)));
         let mut values: Vec<Value> = endings.filter_map(|ending| extended(fixture, &property, &ending)).collect();
         match property.format {
-            Format::Sz => values.push(Value::Sz(String::new())),
+            Format::Sz => {
+                // Empty text is never stored, because it would turn `rm -rf "$FOLDER"/*` into `rm -rf /*`.
+                send(&mut harness, id, VALIDATE, &property.name, &Value::Sz(String::new()))?;
+                count += 1;
+            }
             Format::Dword => values.extend([0, u32::MAX].map(Value::Dword)),
             _ => {}
         }
