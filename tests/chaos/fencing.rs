@@ -163,6 +163,21 @@ fn watchdog_is_replaced_when_it_dies_and_outlives_its_service() {
 }
 
 #[test]
+fn lab_fences_a_node_that_has_lost_its_service_and_its_watchdog() {
+    let mut role = LoggingRole::new();
+    role.add_thread("Hung");
+    role.add_programs();
+    role.bring_online();
+    signal(&role, "n1", NodeProcess::Service, Signal::STOP);
+    signal(&role, "n1", NodeProcess::Watchdog, Signal::KILL);
+    let next_owner = wait_for_failover(&role, "n1");
+    for resource in &role.resources {
+        assert_eq!(role.writers(resource), ["n1", &next_owner], "{resource}");
+    }
+    role.lab.cut_power();
+}
+
+#[test]
 fn isolated_role_runs_for_its_resiliency_period_and_is_then_fenced() {
     let mut role = LoggingRole::new();
     groups::set_properties(&role.lab, &format!("/groups/{GROUP}"), json!({ "ResiliencyPeriod": 6 }));

@@ -69,3 +69,34 @@ fn temporary_folder_works_for_another_account() {
         done"#,
     ]);
 }
+
+#[requires(namespaces, ip, procps)]
+#[test]
+fn kill_ends_a_daemon_without_control_groups_and_spares_bystanders() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        mount -t tmpfs -o ro none /sys/fs/cgroup
+        cc -o daemon "$SOURCE/crates/clusres/tests/fixtures/daemon.c"
+        printf '#!/bin/sh\n[ $1 != Online ] || env -i %s/daemon %s/daemon.pid\n' "$PWD" "$PWD" >script
+        chmod +x script
+        cluster up --dir lab --nodes 1 --detach
+        cluster group create G
+        cluster resource create Script --group G --type 'Generic Script' --param "ScriptFilepath=$PWD/script"
+        cluster group online G --wait
+        for _ in 1 2 3 4; do
+            eventually test -s daemon.pid
+            bystanders=
+            for lock in lab/n1/run/monitor-*.lock; do
+                sleep 600 3<"$lock" 4<>"$lock" &
+                bystanders+=" $!"
+            done
+            cluster lab kill n1
+            if shows '^[^Z]' ps -o state= -p "$(<daemon.pid)"; then exit 1; fi
+            rm daemon.pid
+            cluster lab start n1
+            for pid in $bystanders; do shows '^S' ps -o state= -p $pid; done
+        done
+        cluster down"#,
+    ]);
+}

@@ -23,6 +23,7 @@
 //! | `detach` | a lab in the background |
 //! | `node_process` | one node's process: its start and its exit |
 //! | `node_actions` | what can be done to the nodes: stop, kill, freeze |
+//! | `lost_watchdog` | fences a node that can no longer fence itself |
 //! | `routes`, `proxy`, `event_stream` | the lab's own HTTP server |
 //! | `history` | what ran where and when, from the records of all nodes and the faults that were injected |
 //! | `status_poll` | polls node status and acts on it |
@@ -53,6 +54,7 @@ mod lab_dir;
 mod lab_state;
 mod ledger_client;
 mod library_check;
+mod lost_watchdog;
 mod membership;
 mod networks;
 mod node_actions;

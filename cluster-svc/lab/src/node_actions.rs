@@ -1,5 +1,6 @@
 //! Operations on a lab's nodes: start, stop, kill, freeze, thaw, and shutting them all down.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,11 +8,12 @@ use cluster_api::codes::win32;
 use cluster_api::{Level, Refusal};
 use cluster_engine::ProcessState;
 use cluster_node::arbitration_record::ArbitrationEvent;
-use cluster_node::lifecycle::process_files;
 use cluster_view::history::Process;
 use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
 use rustix::process::Signal;
+use wolfden_os::extras::cgroup;
+use wolfden_os::process_info;
 
 use super::lab_state::LabState;
 use super::node_process::{self, LabNode, ServiceProcess, to_pid};
@@ -101,9 +103,11 @@ impl LabState {
             member.signal_process_group(Signal::STOP);
         }
         for (_, member) in self.state().members.iter().filter(|(name, _)| names.contains(name)) {
-            member.signal(Signal::STOP);
+            member.processes().stop_if(|_| true);
         }
         for name in names {
+            // Another node may win the quorum device before this process has noticed that the service has exited.
+            self.record_for_observer(name, ArbitrationEvent::ServiceExited);
             self.emit_process_change(
                 Level::Information,
                 format!("{name} was killed, simulating a power failure"),
@@ -134,17 +138,11 @@ impl LabState {
         self.require_state(name, "running", |member| matches!(member.process, ServiceProcess::Running(_)))?;
         self.record_process(name, Process::Frozen);
         self.record_for_observer(name, ArbitrationEvent::Frozen(true));
-        for round in 0..2 {
-            if let Some(member) = self.state().members.get_mut(name)
-                && let Some(id) = member.process_id()
-            {
-                member.process = ServiceProcess::Frozen(id);
-                member.freeze();
-            }
-            // An application that was just being started has no PID file yet.
-            if round == 0 {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
+        if let Some(member) = self.state().members.get_mut(name)
+            && let Some(id) = member.process_id()
+        {
+            member.process = ServiceProcess::Frozen(id);
+            member.freeze();
         }
         self.emit_process_change(
             Level::Information,
@@ -162,7 +160,7 @@ impl LabState {
             && let Some(id) = member.process_id()
         {
             self.record_process(name, Process::Running);
-            member.signal(Signal::CONT);
+            member.processes().resume();
             member.process = ServiceProcess::Running(id);
             // Resend what it may have missed while frozen.
             member.has_current_links = false;
@@ -176,14 +174,15 @@ impl LabState {
 
     /// Kills what is left of a node until nothing is.
     pub(super) async fn kill_processes(&self, name: &str) {
+        let mut dying = BTreeSet::new();
         for _ in 0..MAX_KILL_ROUNDS {
-            let is_gone = {
-                let state = self.state();
-                let Some(member) = state.members.get(name) else { return };
-                member.signal(Signal::KILL);
-                member.process == ServiceProcess::Stopped && process_files::live_processes(&member.run_dir()).is_empty()
-            };
-            if is_gone {
+            let member = self.state().members.get(name).map(|member| (member.processes(), member.process));
+            let Some((processes, service)) = member else { return };
+            // A daemon may not be found again once its ancestors are dead.
+            dying.extend(processes.kill());
+            dying.retain(|pid| process_info::start_time(*pid).is_some());
+            if service == ServiceProcess::Stopped && dying.is_empty() {
+                processes.control_groups.iter().for_each(|group| cgroup::remove(group));
                 return self.mounts_of(name).clear();
             }
             tokio::time::sleep(POLL_INTERVAL).await;

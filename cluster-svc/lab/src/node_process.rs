@@ -29,6 +29,7 @@ use tokio::sync::oneshot;
 use wolfden_os::lab_clock::{self, ClockKeeper};
 use wolfden_os::node_paths::NodePaths;
 use wolfden_os::private_files;
+use wolfden_os::process_set::ProcessSet;
 
 use super::error::{LabError, NodeFailure};
 use super::lab_dir::has_node;
@@ -144,22 +145,17 @@ impl LabNode {
         }
     }
 
-    /// Signals every process of the node.
-    pub(super) fn signal(&self, signal: Signal) {
-        self.signal_process_group(signal);
-        for process in process_files::live_processes(&self.run_dir()) {
-            process.signal(signal);
-        }
+    /// Every process of the node. A service that is starting has no PID file yet.
+    pub(super) fn processes(&self) -> ProcessSet {
+        let mut processes = process_files::node_processes(&self.run_dir());
+        processes.process_groups.extend(self.process_id().map(u32::cast_signed));
+        processes
     }
 
     /// Stops every process of the node except its watchdog, which has the role of hardware.
     pub(super) fn freeze(&self) {
-        self.signal_process_group(Signal::STOP);
-        for process in process_files::live_processes(&self.run_dir()) {
-            if !matches!(process, NodeProcess::Watchdog(_)) {
-                process.signal(Signal::STOP);
-            }
-        }
+        let recorded = process_files::service_and_watchdog(&self.run_dir());
+        self.processes().stop_if(|pid| !recorded.contains(&NodeProcess::Watchdog(pid)));
     }
 
     /// Signals the service, and the processes that are in its group.
@@ -306,6 +302,7 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
         member.ready = Some(ready);
     }
     lab.notify_watchers();
+    tokio::spawn(super::lost_watchdog::watch(Arc::clone(lab), name.to_owned(), process_id));
     tokio::spawn(read_ready_lines(Arc::clone(lab), name.to_owned(), process_id, lines));
     Ok(())
 }
@@ -507,9 +504,7 @@ async fn supervise(
         member.restarts += 1;
     }
     // A frozen leftover process would block the new incarnation.
-    for process in process_files::live_processes(&run_dir) {
-        process.signal(Signal::CONT);
-    }
+    process_files::node_processes(&run_dir).resume();
     match start_boxed(&lab, &name).await {
         Ok(()) => {
             let text = format!("the Cluster service on {name} was restarted");

@@ -335,6 +335,9 @@ impl Node {
                     self.handle_inputs(report, &mut reports).await;
                 }
                 Some(event) = witness_events.recv() => self.on_witness_output(event),
+                () = self.parts.monitors.watchdog.exited() => {
+                    self.parts.monitors.watchdog.restart_if_exited().map_err(NodeError::NoWatchdog)?;
+                }
                 () = &mut timer => {}
                 _ = gossip.tick() => self.on_gossip_tick(),
                 () = &mut phase_timeout, if self.phase != Phase::Running => self.on_phase_timeout(),
@@ -692,9 +695,6 @@ impl Node {
     }
 
     fn on_gossip_tick(&mut self) {
-        if let Err(error) = self.parts.monitors.watchdog.restart_if_exited() {
-            self.fatal_error = Some(NodeError::NoWatchdog(error));
-        }
         self.check_utc_offset();
         self.check_cables();
         self.update_own_status();

@@ -9,7 +9,7 @@
 
 mod handle;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, BufRead};
 use std::path::{Path, PathBuf};
@@ -17,12 +17,12 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
+use wolfden_os::process_set::ProcessSet;
 use wolfden_os::{lab_clock, process_info};
 
 pub(crate) use self::handle::Watchdog;
-use crate::lifecycle::process_files::{self, NodeProcess};
+use crate::lifecycle::process_files;
 
 /// The first command-line argument that selects the watchdog.
 pub const SUBCOMMAND: &str = "watchdog";
@@ -72,10 +72,11 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
         eprintln!("usage: {SUBCOMMAND} RUN_DIR    (started by the Cluster service)");
         return ExitCode::FAILURE;
     };
-    let result = run(&run_dir);
-    process_files::remove(&run_dir, std::process::id());
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
+    match run(&run_dir) {
+        Ok(()) => {
+            process_files::remove(&run_dir, std::process::id());
+            ExitCode::SUCCESS
+        }
         Err(error) => {
             eprintln!("{SUBCOMMAND}: {error}");
             ExitCode::FAILURE
@@ -100,12 +101,12 @@ fn run(run_dir: &Path) -> io::Result<()> {
 
         let overdue: Vec<&ProcessTree> =
             deadlines.iter().filter(|(_, at)| **at <= now_ms).map(|(tree, _)| tree).collect();
-        if !overdue.is_empty() && kill(run_dir, &overdue) {
+        if !overdue.is_empty() && !processes_of(run_dir, &overdue).kill().is_empty() {
             std::thread::sleep(KILL_INTERVAL);
             continue;
         }
         deadlines.retain(|_, at| *at > now_ms);
-        if !has_service && !deadlines.keys().any(|tree| has_processes(run_dir, tree)) {
+        if !has_service && processes_of(run_dir, &Vec::from_iter(deadlines.keys())).find().is_empty() {
             return Ok(());
         }
 
@@ -143,36 +144,8 @@ fn read_watches(
     }
 }
 
-fn has_processes(run_dir: &Path, tree: &ProcessTree) -> bool {
-    let locks = [run_dir.join(&tree.lock_name)];
-    tree.live_root().is_some()
-        || !process_files::marked_processes(&locks).is_empty()
-        || !process_files::heirs_of_locks(&locks).is_empty()
-}
-
-/// Kills the processes of these trees. Returns whether there were any.
-fn kill(run_dir: &Path, trees: &[&ProcessTree]) -> bool {
-    // The roots are stopped rather than killed at first. That halts the threads of their libraries at once, keeps them from
-    // reporting the deaths of their programs as failures, and lets their descendants be found.
-    let roots: Vec<i32> = trees.iter().filter_map(|tree| tree.live_root()).collect();
-    for root in &roots {
-        NodeProcess::Other(*root).signal(Signal::STOP);
-    }
-    let locks: Vec<PathBuf> = trees.iter().map(|tree| run_dir.join(&tree.lock_name)).collect();
-    let mut processes = process_files::marked_processes(&locks);
-    processes.extend(roots);
-    stop_and_kill(&processes);
-    // Searching all open files is slow, so it comes last.
-    let heirs = process_files::heirs_of_locks(&locks);
-    stop_and_kill(&heirs);
-    !processes.is_empty() || !heirs.is_empty()
-}
-
-/// All are stopped before any is killed, so that none reacts to the death of another.
-fn stop_and_kill(processes: &BTreeSet<i32>) {
-    for signal in [Signal::STOP, Signal::KILL] {
-        for pid in processes {
-            NodeProcess::Other(*pid).signal(signal);
-        }
-    }
+fn processes_of(run_dir: &Path, trees: &[&ProcessTree]) -> ProcessSet {
+    let locks = trees.iter().map(|tree| run_dir.join(&tree.lock_name));
+    let roots = trees.iter().filter_map(|tree| tree.live_root()).collect();
+    ProcessSet { roots, ..process_files::processes_of_locks(locks) }
 }

@@ -21,6 +21,8 @@ pub mod process_identity;
 #[cfg(unix)]
 pub mod process_info;
 #[cfg(unix)]
+pub mod process_set;
+#[cfg(unix)]
 pub mod programs;
 #[cfg(unix)]
 pub mod random;

@@ -9,9 +9,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::Pid;
 
 use crate::process_info;
+use crate::process_set::ProcessSet;
 
 /// How long a surviving guard is given to kill its application before the next start does so itself.
 const GUARD_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,7 +46,7 @@ pub fn kill_left_over(path: &Path) -> LeftOver {
     let start = Instant::now();
     while let Some(group) = live_group(path) {
         if start.elapsed() >= GUARD_TIMEOUT {
-            let _ = kill_process_group(group, Signal::KILL);
+            ProcessSet { process_groups: vec![group.as_raw_nonzero().get()], ..ProcessSet::default() }.kill();
             let _ = fs::remove_file(path);
             remove_start_time(path);
             return LeftOver::Killed;

@@ -36,10 +36,10 @@ pub struct OpenFile {
 }
 
 impl OpenFile {
-    /// Whether the descriptor lacks close-on-exec, so that the programs which the process starts inherit it.
+    /// The file position in bytes; `None` if the file has been closed meanwhile.
     #[must_use]
-    pub fn is_inheritable(&self) -> bool {
-        system::is_inheritable(self.pid, self.descriptor)
+    pub fn position(&self) -> Option<u64> {
+        system::position(self.pid, self.descriptor)
     }
 }
 
@@ -154,9 +154,12 @@ mod tests {
         BufReader::new(shell.stdout.take().expect("piped")).read_line(&mut String::new())?;
         let pid = shell.id().cast_signed();
 
-        let is_inheritable = |pid| open_files(pid).iter().find(|open| open.path == path).map(OpenFile::is_inheritable);
-        assert_eq!(is_inheritable(pid), Some(true));
-        assert_eq!(is_inheritable(std::process::id().cast_signed()), Some(false));
+        // The command keeps its own descriptor of the file.
+        drop(command);
+        let position = |pid| open_files(pid).iter().find(|open| open.path == path).and_then(OpenFile::position);
+        std::io::Write::write_all(&mut file.as_file(), b"four")?;
+        assert_eq!(position(pid), Some(0));
+        assert_eq!(position(std::process::id().cast_signed()), Some(4));
         assert_eq!(arguments(pid)[1..], ["-c", script, "", "a b"]);
         assert!(is_running(pid) && files_in_use(pid).contains(&PathBuf::from("/")));
 

@@ -22,11 +22,11 @@ use std::time::Duration;
 
 use resmon::wine_session::SERVICE_LOCK;
 use rustix::fs::{FlockOperation, flock};
-use rustix::io::{Errno, FdFlags, fcntl_setfd};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::io::Errno;
 use wolfden_os::extras::cgroup;
+use wolfden_os::process_set;
 
-use super::process_files::{self, LOCK_VARIABLE, NodeProcess};
+use super::process_files::{self, LOCK_VARIABLE};
 use crate::log::LogWriter;
 use crate::watchdog::ProcessTree;
 
@@ -136,7 +136,7 @@ impl ServiceLock {
         let path = self.run_dir.join(format!("monitor-{:016x}.lock", wolfden_os::random::u64()));
         let file = open_lock_file(&path)?;
         flock(&file, FlockOperation::NonBlockingLockExclusive)?;
-        fcntl_setfd(&file, FdFlags::empty())?;
+        process_set::pass_to_children(&file)?;
         let control_group = cgroup::create();
         if let Some(group) = &control_group {
             fs::write(process_files::control_group_file(&path), group.as_os_str().as_bytes())?;
@@ -179,12 +179,11 @@ impl MonitorLock {
             match is_gone_within(&self.path, grace).await {
                 Ok(true) => break,
                 Ok(false) => {
-                    let remaining = lock_holders(&self.path);
+                    let remaining = process_files::processes_of_locks([self.path.clone()]).kill();
                     log.warning(
                         "RHS",
                         format!("killing processes left by a monitor that exited: {}", format_pids(&remaining)),
                     );
-                    kill_all(&remaining);
                 }
                 Err(error) => {
                     log.error("RHS", format!("{}: {error}", self.path.display()));
@@ -241,8 +240,12 @@ pub async fn terminate_orphan(run_dir: &Path) {
             return;
         }
         if poll % POLLS_PER_SIGNAL == 0 {
-            let signal = if poll < grace_polls { Signal::CONT } else { Signal::KILL };
-            process_files::live_processes(run_dir).into_iter().for_each(|process| process.signal(signal));
+            let processes = process_files::node_processes(run_dir);
+            if poll < grace_polls {
+                processes.resume();
+            } else {
+                processes.kill();
+            }
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -260,21 +263,12 @@ fn monitor_locks(run_dir: &Path) -> Result<Vec<PathBuf>, ServiceLockError> {
     Ok(locks)
 }
 
-/// Kills the processes of a monitor lock until it is free.
+/// Kills the resources of an earlier incarnation until this monitor lock is free.
 async fn kill_lock_holders(run_dir: &Path, path: &Path) -> Result<(), ServiceLockError> {
     let io_error = |error| ServiceLockError::Io { path: path.to_owned(), error };
     let rounds = KILL_TIMEOUT.as_millis() / MONITOR_GRACE.as_millis() + 1;
     for _ in 0..rounds {
-        kill_all(&lock_holders(path));
-        // Fall back on the PID files where the OS does not expose the holders of a lock.
-        for process in process_files::live_processes(run_dir) {
-            match process {
-                NodeProcess::Service(_) | NodeProcess::Watchdog(_) => {}
-                NodeProcess::Monitor(_) | NodeProcess::Application(_) | NodeProcess::Other(_) => {
-                    process.signal(Signal::KILL);
-                }
-            }
-        }
+        process_files::resource_processes(run_dir).kill();
         if is_gone_within(path, MONITOR_GRACE).await.map_err(io_error)? {
             return Ok(());
         }
@@ -328,14 +322,7 @@ fn remove_lock(path: &Path) -> io::Result<()> {
 }
 
 fn lock_holders(path: &Path) -> BTreeSet<i32> {
-    process_files::processes_of_locks(&[path.to_owned()])
-}
-
-fn kill_all(pids: &BTreeSet<i32>) {
-    for pid in pids.iter().filter(|raw_pid| **raw_pid > 1).filter_map(|raw_pid| Pid::from_raw(*raw_pid)) {
-        // It may have exited already.
-        let _ = kill_process(pid, Signal::KILL);
-    }
+    process_files::processes_of_locks([path.to_owned()]).find()
 }
 
 fn format_pids(pids: &BTreeSet<i32>) -> String {
@@ -397,7 +384,7 @@ mod tests {
         while lock_holders(&path).len() < 2 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        kill_all(&lock_holders(&path).into_iter().filter(|n| *n == child.id() as i32).collect());
+        child.kill().expect("child process");
         child.wait().expect("child process");
         assert!(!is_free_within(&path, Duration::ZERO).await.expect("exists"));
         let _service_lock =

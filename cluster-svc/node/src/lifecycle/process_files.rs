@@ -7,16 +7,14 @@
 //! PIDs are reused, so each file also records the process start time reported by the OS. A process with a different
 //! start time is unrelated and is never signalled.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
-use wolfden_os::extras::cgroup;
 use wolfden_os::process_identity::start_time_path;
-use wolfden_os::process_info::{self, OpenFile, start_time};
+use wolfden_os::process_info::start_time;
+use wolfden_os::process_set::ProcessSet;
 
 /// Environment variable: the lock of the monitor that a process was started by, for those that close the file.
 pub(super) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
@@ -67,41 +65,55 @@ pub fn record(run_dir: &Path, role: &str, process_id: u32) -> io::Result<()> {
     fs::write(run_dir.join(format!("{process_id}.pid")), format!("{role} {started}\n"))
 }
 
+/// Whether a process has a PID file, even if it has exited.
+#[must_use]
+pub fn is_recorded(run_dir: &Path, process_id: i32) -> bool {
+    run_dir.join(format!("{process_id}.pid")).exists()
+}
+
 /// Removes the PID file of a process that has exited.
 pub fn remove(run_dir: &Path, process_id: u32) {
     // The file may be gone already.
     let _ = fs::remove_file(run_dir.join(format!("{process_id}.pid")));
 }
 
-/// A node's live processes: those whose start time matches the record, and those that belong to a monitor's lock.
+/// A node's live processes: those whose start time matches the record, and all that its monitors have started.
 #[must_use]
 pub fn live_processes(run_dir: &Path) -> Vec<NodeProcess> {
-    let Ok(entries) = fs::read_dir(run_dir) else { return Vec::new() };
-    let paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    let mut result: Vec<NodeProcess> = paths.iter().filter_map(|path| read_live_process(path)).collect();
-    let locks: Vec<PathBuf> = paths.into_iter().filter(|path| is_monitor_lock(path)).collect();
-    for raw_pid in processes_of_locks(&locks) {
-        // Skip processes already listed: the service opens locks to probe them, and an application's PID is its group
-        // id.
-        let known_roles = [
-            NodeProcess::Service(raw_pid),
-            NodeProcess::Watchdog(raw_pid),
-            NodeProcess::Monitor(raw_pid),
-            NodeProcess::Application(raw_pid),
-        ];
-        if !known_roles.iter().any(|role| result.contains(role)) {
-            result.push(NodeProcess::Other(raw_pid));
+    let mut processes: Vec<NodeProcess> = files_in(run_dir).filter_map(|path| read_live_process(&path)).collect();
+    let mut others = resource_processes(run_dir).find();
+    others.retain(|pid| processes.iter().all(|known| known.pid() != *pid));
+    processes.extend(others.into_iter().map(NodeProcess::Other));
+    processes.sort_unstable();
+    processes
+}
+
+/// All processes of a node.
+#[must_use]
+pub fn node_processes(run_dir: &Path) -> ProcessSet {
+    let mut processes = resource_processes(run_dir);
+    processes.roots.extend(service_and_watchdog(run_dir).into_iter().map(NodeProcess::pid));
+    processes
+}
+
+/// A node's monitors and its Wine session, with all that they have started.
+#[must_use]
+pub fn resource_processes(run_dir: &Path) -> ProcessSet {
+    let mut processes = processes_of_locks(files_in(run_dir).filter(|path| is_monitor_lock(path)));
+    for process in files_in(run_dir).filter_map(|path| read_live_process(&path)) {
+        match process {
+            NodeProcess::Monitor(pid) | NodeProcess::Other(pid) => processes.roots.push(pid),
+            NodeProcess::Application(group) => processes.process_groups.push(group),
+            NodeProcess::Service(_) | NodeProcess::Watchdog(_) => {}
         }
     }
-    result.sort_unstable();
-    result
+    processes
 }
 
 /// A node's live service and watchdog. Much cheaper than [`live_processes`].
 #[must_use]
 pub fn service_and_watchdog(run_dir: &Path) -> Vec<NodeProcess> {
-    let paths = fs::read_dir(run_dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    let pid_files = paths.filter(|path| path.extension().is_some_and(|extension| extension == "pid"));
+    let pid_files = files_in(run_dir).filter(|path| path.extension().is_some_and(|extension| extension == "pid"));
     let processes = pid_files.filter_map(|path| read_live_process(&path));
     processes.filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Watchdog(_))).collect()
 }
@@ -113,45 +125,21 @@ pub fn is_monitor_lock(path: &Path) -> bool {
     name.starts_with("monitor-") && name.ends_with(".lock")
 }
 
-/// The other live processes that belong to one of these locks.
-#[must_use]
-pub fn processes_of_locks(locks: &[PathBuf]) -> BTreeSet<i32> {
-    with_marked_processes(locks, processes_with_open(locks, |_| true))
-}
-
-/// The processes that belong to one of these locks by their environment or control group, and their descendants.
-pub(crate) fn marked_processes(locks: &[PathBuf]) -> BTreeSet<i32> {
-    with_marked_processes(locks, BTreeSet::new())
-}
-
-/// The processes that have inherited one of these locks. A service that merely probes a lock is not among them, because it
-/// opens the file with close-on-exec.
-pub(crate) fn heirs_of_locks(locks: &[PathBuf]) -> BTreeSet<i32> {
-    processes_with_open(locks, OpenFile::is_inheritable)
-}
-
-fn with_marked_processes(locks: &[PathBuf], mut processes: BTreeSet<i32>) -> BTreeSet<i32> {
-    let locks = existing_files(locks);
+/// The processes that belong to one of these locks.
+pub(crate) fn processes_of_locks(locks: impl IntoIterator<Item = PathBuf>) -> ProcessSet {
+    let locks: Vec<PathBuf> = locks.into_iter().filter_map(|path| path.canonicalize().ok()).collect();
     if locks.is_empty() {
-        return BTreeSet::new();
+        return ProcessSet::default();
     }
-    let names: Vec<&[u8]> = locks.iter().map(|path| path.as_os_str().as_bytes()).collect();
-    processes.extend(process_info::find_by_environment(LOCK_VARIABLE, &names));
-    processes.extend(locks.iter().filter_map(|path| control_group_of(path)).flat_map(|path| cgroup::processes(&path)));
-    let own_pid = std::process::id().cast_signed();
-    processes.remove(&own_pid);
-    let mut processes = process_info::with_descendants(processes);
-    processes.remove(&own_pid);
-    processes
+    ProcessSet {
+        variable: Some((LOCK_VARIABLE, locks.iter().map(Into::into).collect())),
+        control_groups: locks.iter().filter_map(|path| control_group_of(path)).collect(),
+        inherited_files: locks,
+        ..ProcessSet::default()
+    }
 }
 
-/// The canonical paths of those files that exist.
-fn existing_files(files: &[PathBuf]) -> Vec<PathBuf> {
-    files.iter().filter_map(|path| path.canonicalize().ok()).collect()
-}
-
-/// The file beside a lock that names its monitor's cgroup. It is a separate file because whoever opens the lock counts
-/// as a holder.
+/// The file beside a lock that names its monitor's cgroup.
 pub(super) fn control_group_file(lock: &Path) -> PathBuf {
     lock.with_extension("group")
 }
@@ -161,16 +149,8 @@ pub(super) fn control_group_of(lock: &Path) -> Option<PathBuf> {
     fs::read_to_string(control_group_file(lock)).ok().map(PathBuf::from)
 }
 
-/// The processes that have one of the files open, with a descriptor that satisfies `is_wanted`.
-fn processes_with_open(files: &[PathBuf], is_wanted: impl Fn(&OpenFile) -> bool) -> BTreeSet<i32> {
-    let files = existing_files(files);
-    if files.is_empty() {
-        return BTreeSet::new();
-    }
-    let has_open = |raw_pid: &i32| {
-        process_info::open_files(*raw_pid).iter().any(|file| files.contains(&file.path) && is_wanted(file))
-    };
-    process_info::all_pids().filter(has_open).collect()
+fn files_in(run_dir: &Path) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(run_dir).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
 /// Removes the files of all processes but this one, because they were copied from another folder and describe its

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, PipeWriter, Write};
 use std::process::Stdio;
+use std::time::Duration;
 
 use cluster_api::Time;
 use tokio::process::{Child, Command};
@@ -13,10 +14,14 @@ use crate::lifecycle::process_files;
 use crate::monitors::process::MonitorConfig;
 use crate::security::cluster_secret::SECRET_VARIABLE;
 
-/// The node's watchdog, and the deadlines that it has been given. No method waits for the watchdog.
+/// A watchdog that exits at once is not restarted more often than this.
+const MIN_RESTART_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The node's watchdog, and the deadlines that it has been given. Giving it a deadline never blocks.
 pub(crate) struct Watchdog {
     config: MonitorConfig,
     process: Child,
+    earliest_restart: tokio::time::Instant,
     input: PipeWriter,
     deadlines: BTreeMap<ProcessTree, Time>,
 }
@@ -41,7 +46,8 @@ impl Watchdog {
         if let Err(error) = process_files::record(&config.run_dir, SUBCOMMAND, process.id().unwrap_or(0)) {
             config.log.warning("CS", format!("the process file of the watchdog was not written: {error}"));
         }
-        Ok(Watchdog { config: config.clone(), process, input, deadlines: BTreeMap::new() })
+        let earliest_restart = config.clock.deadline_after(MIN_RESTART_INTERVAL);
+        Ok(Watchdog { config: config.clone(), process, earliest_restart, input, deadlines: BTreeMap::new() })
     }
 
     /// Whether the tree's deadline has passed, so that the watchdog has killed it or is about to. That is final.
@@ -73,6 +79,13 @@ impl Watchdog {
             }
         }
         Ok(())
+    }
+
+    /// Completes when it is time to call [`Watchdog::restart_if_exited`]. It is cancel safe.
+    pub(crate) async fn exited(&mut self) {
+        // `restart_if_exited` gets the same result.
+        let _ = self.process.wait().await;
+        tokio::time::sleep_until(self.earliest_restart).await;
     }
 
     /// Replaces the watchdog if it has exited.

@@ -8,8 +8,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
 use wolfden_os::process_info;
+use wolfden_os::process_set::ProcessSet;
 
 use crate::storage::mounts::MOUNT_DIR_VARIABLE;
 use crate::storage::reservation_store;
@@ -38,34 +38,30 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
     let reservation = device.join(reservation_store::FOLDER);
     let is_on_disk = |file: &Path| file.starts_with(device) && !file.starts_with(&reservation);
     let (mut killed, started) = (BTreeSet::new(), Instant::now());
-    // In rounds, because a user may fork while it is being found.
+    let is_user = |pid| process_info::files_in_use(pid).iter().any(|file| is_on_disk(file));
+    // A killed process is found again until it has closed its files.
     loop {
-        let mut users = processes(mount_dir, scope);
-        users.retain(|pid| process_info::files_in_use(*pid).iter().any(|file| is_on_disk(file)));
+        let guards = guards(mount_dir);
+        let mut candidates = ProcessSet { roots: guards.clone(), ..ProcessSet::default() };
+        if scope == Scope::All {
+            candidates.variable = Some((MOUNT_DIR_VARIABLE, vec![mount_dir.into()]));
+        }
+        // A guard shares the working directory of its program, and has to outlive it.
+        let users = candidates.kill_if(|pid| !guards.contains(&pid) && is_user(pid));
         if users.is_empty() || started.elapsed() >= KILL_TIMEOUT {
             return killed.into_iter().collect();
-        }
-        for pid in users.iter().copied().filter_map(Pid::from_raw) {
-            // It may have exited already.
-            let _ = kill_process(pid, Signal::KILL);
         }
         killed.extend(users);
         std::thread::sleep(KILL_INTERVAL);
     }
 }
 
-fn processes(mount_dir: &Path, scope: Scope) -> BTreeSet<i32> {
+fn guards(mount_dir: &Path) -> Vec<i32> {
     let is_of_node =
         |pid: &i32| process_info::has_variable(*pid, MOUNT_DIR_VARIABLE, &[mount_dir.as_os_str().as_bytes()]);
     let is_guard = |pid: &i32| {
         let arguments = process_info::arguments(*pid);
         arguments.get(1).is_some_and(|first| first == "guard") && arguments.iter().any(|word| word == "--pid-file")
     };
-    let guards: BTreeSet<i32> = process_info::all_pids().filter(is_guard).filter(is_of_node).collect();
-    let roots = match scope {
-        Scope::Guarded => guards.clone(),
-        Scope::All => process_info::all_pids().filter(is_of_node).collect(),
-    };
-    // A guard shares the working directory of its program, and has to outlive it.
-    &process_info::with_descendants(roots) - &guards
+    process_info::all_pids().filter(is_guard).filter(is_of_node).collect()
 }

@@ -3,7 +3,7 @@
 
 use std::ffi::OsStr;
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, OwnedFd};
 use std::time::Duration;
 
 #[cfg(target_os = "linux")]
@@ -16,6 +16,17 @@ pub fn adopt_orphans() -> bool {
         return rustix::process::set_child_subreaper(Some(rustix::process::getpid())).is_ok();
     }
     false
+}
+
+/// A descriptor that becomes readable when the process exits; see pidfd_open(2).
+#[must_use]
+pub fn exit_notifier(pid: i32) -> Option<OwnedFd> {
+    #[cfg(target_os = "linux")]
+    if are_enabled() {
+        use rustix::process::{Pid, PidfdFlags, pidfd_open};
+        return pidfd_open(Pid::from_raw(pid)?, PidfdFlags::empty()).ok();
+    }
+    None
 }
 
 /// Runs `work`. If this is process 1 of a container, it meanwhile reaps the orphans that the system hands to it. Call it

@@ -45,7 +45,7 @@ impl ClockState {
 /// Keeps a new lab clock running until it is dropped.
 #[derive(Debug)]
 pub struct ClockKeeper {
-    path: PathBuf,
+    clock: LabClock,
     /// Dropping it stops the thread.
     _stop: Sender<()>,
 }
@@ -66,6 +66,7 @@ impl ClockKeeper {
         let wall_time = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         let lab_ms = u64::try_from(wall_time.as_millis()).map_err(io::Error::other)?;
         ClockState { lab_ms, system_ms: system_ms(), horizon_ms: lab_ms + LEAD_MS }.write(&file)?;
+        let clock = LabClock::open(&path)?;
 
         let (stop, stopped) = channel();
         thread::Builder::new().name("lab-clock".into()).spawn(move || {
@@ -87,13 +88,18 @@ impl ClockKeeper {
                 let _ = publish_tick(&file, limits.min().unwrap_or(u64::MAX));
             }
         })?;
-        Ok(ClockKeeper { path, _stop: stop })
+        Ok(ClockKeeper { clock, _stop: stop })
     }
 
     /// The value of [`VARIABLE`](super::VARIABLE) for the children of this process.
     #[must_use]
     pub fn path(&self) -> &Path {
-        &self.path
+        self.clock.path()
+    }
+
+    /// The lab time in milliseconds.
+    pub fn now_ms(&self) -> u64 {
+        self.clock.now_ms()
     }
 }
 

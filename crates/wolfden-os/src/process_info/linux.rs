@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::PathBuf;
 
-use rustix::fs::OFlags;
-
 use super::{OpenFile, Status};
 
 pub(super) fn all_pids() -> Vec<i32> {
@@ -61,8 +59,7 @@ pub(super) fn open_files(pid: i32) -> Vec<OpenFile> {
     fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten().filter_map(read).collect()
 }
 
-pub(super) fn is_inheritable(pid: i32, descriptor: i32) -> bool {
-    let info = fs::read_to_string(format!("/proc/{pid}/fdinfo/{descriptor}")).unwrap_or_default();
-    let flags = info.lines().find_map(|line| u32::from_str_radix(line.strip_prefix("flags:")?.trim(), 8).ok());
-    flags.is_some_and(|flags| flags & OFlags::CLOEXEC.bits() == 0)
+pub(super) fn position(pid: i32, descriptor: i32) -> Option<u64> {
+    let info = fs::read_to_string(format!("/proc/{pid}/fdinfo/{descriptor}")).ok()?;
+    info.lines().find_map(|line| line.strip_prefix("pos:")?.trim().parse().ok())
 }

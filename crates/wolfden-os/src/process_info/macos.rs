@@ -12,7 +12,6 @@ use std::ptr::null_mut;
 use super::{OpenFile, Status};
 
 const PROC_PIDFDVNODEPATHINFO: c_int = 2;
-const PROC_FP_CLEXEC: u32 = 2;
 const PROC_FLAG_INEXIT: u32 = 4;
 /// Room for the entries that a list gains between asking for its size and reading it.
 const SPARE_ENTRIES: usize = 256;
@@ -87,8 +86,8 @@ pub(super) fn open_files(pid: i32) -> Vec<OpenFile> {
     files.filter_map(|entry| read(entry.proc_fd)).collect()
 }
 
-pub(super) fn is_inheritable(pid: i32, descriptor: i32) -> bool {
-    descriptor_info(pid, descriptor).is_some_and(|info| info.status & PROC_FP_CLEXEC == 0)
+pub(super) fn position(pid: i32, descriptor: i32) -> Option<u64> {
+    u64::try_from(descriptor_info(pid, descriptor)?.offset).ok()
 }
 
 /// What a process was started with.
