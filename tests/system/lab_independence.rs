@@ -100,3 +100,20 @@ fn kill_ends_a_daemon_without_control_groups_and_spares_bystanders() {
         cluster down"#,
     ]);
 }
+
+#[requires(namespaces, ip, procps)]
+#[test]
+fn programs_start_with_default_signal_settings() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        env --ignore-signal=HUP,INT,QUIT,USR2,ALRM --block-signal=TERM,USR2 cluster up --nodes 1 --detach
+        cluster group create G
+        cluster resource create App --group G --type 'Generic Application' --param 'CommandLine=sleep 600'
+        cluster group online G --wait
+        # The C library reserves the signals after 31.
+        shows '^SigIgn:.*[08]0000000$' cat /proc/$(pgrep -x sleep)/status
+        shows '^SigBlk:\s0+$' cat /proc/$(pgrep -x sleep)/status
+        cluster down"#,
+    ]);
+}

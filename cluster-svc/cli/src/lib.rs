@@ -122,6 +122,7 @@ fn subcommand_names(noun: &str) -> Vec<String> {
 }
 
 fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
+    resapi::ffi::reset_signals();
     cluster_node::security::umask::restore_user_umask();
     let rest = arguments.iter().skip(1).cloned();
     match name {

@@ -54,6 +54,7 @@ fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
 }
 
 fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> {
+    resapi::ffi::reset_signals();
     if setup.detach && !setup.is_background_process {
         return detach(is_json);
     }

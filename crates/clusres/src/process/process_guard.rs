@@ -55,6 +55,7 @@ const KILL_INTERVAL: Duration = Duration::from_millis(10);
 /// Runs a guard until its application exits. Returns the application's exit code, or 128 + the signal that ended it.
 /// `arguments` are those after `guard`.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
+    resapi::ffi::reset_signals();
     let options = match GuardOptions::parse(arguments) {
         Ok(options) => options,
         Err(problem) => {

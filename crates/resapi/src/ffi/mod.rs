@@ -28,7 +28,7 @@ mod tests;
 mod type_descriptor;
 
 #[cfg(unix)]
-pub use child::run_as;
+pub use child::{reset_signals, run_as};
 pub use host::bind_host;
 pub use monitor_callbacks::QuorumLost;
 pub use simulation::{ReplyRoutine, simulate_export, simulate_for};

@@ -95,12 +95,8 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
     let mut command = Command::new(&program.path);
     command.stdin(Stdio::null()).stdout(output);
     run_as(&mut command, &program.account)?;
-    // `nohup` and a shell's `&` ignore these signals. A program that inherited that could not be stopped with them.
     let restore_signals = || {
-        for signal in [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT] {
-            // SAFETY: no handler is installed.
-            unsafe { libc::signal(signal, libc::SIG_DFL) };
-        }
+        reset_signals();
         Ok(())
     };
     // SAFETY: the closure neither allocates nor locks.
@@ -116,6 +112,29 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
         unsafe { command.pre_exec(die_with_parent) };
     }
     Ok(command)
+}
+
+/// Undoes the signal settings that this process has inherited, so that its children start with the default ones.
+///
+/// `nohup`, a shell's `&` and some supervisors ignore or block signals, and a program that inherited that could not be
+/// stopped with them. Handlers are kept, and so is SIGPIPE, which Rust ignores and [`Command`] resets. Call this before
+/// starting threads. It is async-signal-safe.
+pub fn reset_signals() {
+    /// The highest signal number of Linux. `sigaction` rejects the numbers that a system lacks.
+    const MAX_SIGNAL: libc::c_int = 64;
+
+    // SAFETY: both structs are valid when zeroed, every pointer is null or to one of them, and no handler is installed.
+    unsafe {
+        for signal in (1..=MAX_SIGNAL).filter(|signal| *signal != libc::SIGPIPE) {
+            let mut action: libc::sigaction = std::mem::zeroed();
+            if libc::sigaction(signal, std::ptr::null(), &raw mut action) == 0 && action.sa_sigaction == libc::SIG_IGN {
+                libc::signal(signal, libc::SIG_DFL);
+            }
+        }
+        let mut none: libc::sigset_t = std::mem::zeroed();
+        libc::sigemptyset(&raw mut none);
+        libc::pthread_sigmask(libc::SIG_SETMASK, &raw const none, std::ptr::null_mut());
+    }
 }
 
 /// The process id in a guard's first line.
