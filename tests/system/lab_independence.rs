@@ -117,3 +117,38 @@ fn programs_start_with_default_signal_settings() {
         cluster down"#,
     ]);
 }
+
+#[requires(namespaces, ip, curl)]
+#[test]
+fn labs_that_are_configured_alike_get_distinct_addresses() {
+    run(&[r#"
+        start_lab() {
+            cluster up --name $1 --node $1-node --detach
+            cluster group create G
+            for address in 192.0.2.50 127.0.9.1; do
+                cluster resource create $address --group G --type 'IP Address' --param Address=$address
+                cluster resource create "Web $address" --group G --type 'Generic Application' \
+                    --param "CommandLine=cluster sample-web --address $address --port 8080"
+                cluster resource depend "Web $address" "[$address]"
+            done
+            cluster group online G --wait
+        }
+        serves() {
+            local lab=$1; shift
+            for address; do eventually shows $lab-node curl --silent --noproxy '*' http://$address:8080; done
+        }
+        start_lab one
+        # A lab keeps its addresses while none of its nodes runs.
+        cluster lab kill one-node
+        start_lab two
+        shows 'MappedAddress .*127.192.2.51' cluster resource params 192.0.2.50
+        cluster --cluster one lab start one-node
+        serves one 127.192.2.50 127.0.9.1
+        serves two 127.192.2.51 127.0.9.2
+
+        cluster --cluster one down
+        start_lab three
+        cluster up --name one --detach
+        serves three 127.192.2.50 127.0.9.1
+        serves one 127.192.2.52 127.0.9.3"#]);
+}

@@ -21,6 +21,7 @@ use cluster_view::lab::{EndRequest, LabNodeView, LabView, LinkView};
 use tokio::sync::{Notify, watch};
 use wolfden_os::lab_clock::ClockKeeper;
 
+use super::addresses::Addresses;
 use super::error::{LabError, NodeFailure};
 use super::lab_dir::LabDir;
 use super::networks::choose_layout;
@@ -57,8 +58,7 @@ pub(super) struct LabState {
     pub(super) service_command: Vec<OsString>,
     /// The key of the lab's witness server, once that runs.
     pub(super) witness_key: Mutex<Option<String>>,
-    /// Sockets that keep other labs from choosing the ports of this one's sample servers.
-    pub(super) port_reservations: Mutex<Vec<std::net::UdpSocket>>,
+    pub(super) addresses: Addresses,
     /// Set once the samples are created.
     pub(super) ledger_client: std::sync::OnceLock<Arc<super::ledger_client::LedgerClient>>,
     pub(super) history: HistoryCollector,
@@ -148,6 +148,7 @@ impl LabState {
         for record in records {
             state.members.insert(record.name.clone(), LabNode::new(&folder.path, &record));
         }
+        let addresses = Addresses::new(&folder.path.join("shared")).map_err(io_error)?;
         let clock = Clock::start();
         let clock_keeper = super::node_process::start_clock(&folder.path).map_err(io_error)?;
         Ok(LabState {
@@ -163,7 +164,7 @@ impl LabState {
             token,
             service_command,
             witness_key: Mutex::default(),
-            port_reservations: Mutex::default(),
+            addresses,
             ledger_client: std::sync::OnceLock::new(),
             state: Mutex::new(state),
             changed: watch::channel(0).0,

@@ -29,6 +29,7 @@
 //! | `status_poll` | polls node status and acts on it |
 //! | `arbitration_observer` | checks the invariants of the quorum resource's arbitration |
 //! | `networks` | which nodes are on which network, and their cables |
+//! | `addresses` | keeps other labs from using this lab's addresses |
 //! | `partition` | partitions the network |
 //! | `sites` | sites, the distance between them, and their faults |
 //! | `storage_faults` | cuts a node off from the quorum device; how a node is started |
@@ -40,6 +41,7 @@
 //! | `discovery` | tells the `cluster` command where the lab is |
 #![forbid(unsafe_code)]
 
+mod addresses;
 mod arbitration_observer;
 mod banner;
 mod cloud_witness;
@@ -289,6 +291,8 @@ impl RunningLab {
         let records = arbitration_observer::RecordReader::create(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
         tokio::spawn(status_poll::run(Arc::clone(state), records));
+        let lab = Arc::clone(state);
+        tokio::spawn(async move { lab.addresses.serve().await });
         cloud_witness::resume(state).map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
         let named_members = node_process::named_members(state);
         node_process::start_all(state).await?;

@@ -11,12 +11,12 @@
 //!
 //! The core group is in a set of its own, so that others can be told to start after it.
 
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::PoisonError;
 use std::time::Duration;
 
+use clusres::network::address_mapping::map_to_loopback;
 use cluster_api::codes::win32;
 use cluster_api::rpc::Kind;
 use cluster_client::rest;
@@ -126,10 +126,10 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
              the resource's CommandLine, then restart this demo."
         )
     };
-    let taken = server_address(lab, WEB_SERVER).await.filter(|address| !reserve(lab, *address));
+    let taken = server_address(lab, WEB_SERVER).await.filter(|address| !lab.addresses.hold(*address));
     remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
     match server_address(lab, LEDGER_SERVER).await {
-        Some(address) if reserve(lab, address) => {
+        Some(address) if lab.addresses.hold(address) => {
             let client =
                 LedgerClient::spawn(Arc::downgrade(lab), LEDGER, LEDGER_SERVER, format!("http://{address}/entries"))?;
             drop(lab.ledger_client.set(client));
@@ -149,7 +149,7 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     let address = [("Address", LEDGER_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())];
     create_resource(lab, LEDGER, "Ledger IP", "IP Address", &address).await?;
     let server = [
-        ("CommandLine", server_command(lab, "sample-ledger", LEDGER_ADDRESS, LEDGER_PORT).into()),
+        ("CommandLine", server_command(lab, "sample-ledger", LEDGER_ADDRESS, LEDGER_PORT).await.into()),
         ("CurrentDirectory", "%WOLFDEN_MOUNT_DIR%/ledger".into()),
     ];
     create_resource(lab, LEDGER, LEDGER_SERVER, "Generic Application", &server).await?;
@@ -162,24 +162,25 @@ async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
     let parameters = send(|| lab.rest.parameters(Kind::Resource, resource)).await.ok()?;
     let command = parameters.get("CommandLine")?.value.as_str()?;
     let option = |name| command.split(' ').skip_while(|word| *word != name).nth(1);
-    Some(SocketAddr::new(loopback_fallback(option("--address")?.parse().ok()?), option("--port")?.parse().ok()?))
+    let host = effective_address(lab, option("--address")?.parse().ok()?).await;
+    Some(SocketAddr::new(host, option("--port")?.parse().ok()?))
 }
 
-/// Reserves a port for as long as the lab runs; `false` if another lab has. The server's TCP port is free whenever its role
-/// is away, so labs hold the UDP port of the same number.
-fn reserve(lab: &LabState, address: SocketAddr) -> bool {
-    let mut held = lab.port_reservations.lock().unwrap_or_else(PoisonError::into_inner);
-    held.iter().any(|socket| socket.local_addr().is_ok_and(|own| own == address))
-        || UdpSocket::bind(address).map(|socket| held.push(socket)).is_ok()
+/// The address at which a sample server listens. It is not the configured one if another demo has that.
+async fn effective_address(lab: &LabState, configured: IpAddr) -> IpAddr {
+    let shared_dir = lab.directory.join("shared");
+    let mapped = tokio::task::spawn_blocking(move || map_to_loopback(&shared_dir, configured)).await;
+    // After an error, the address resource fails too, and reports why.
+    loopback_fallback(mapped.ok().and_then(Result::ok).unwrap_or(configured))
 }
 
 /// The command line of a sample server, at the wanted port or else any that is free. Another program may still take it
 /// meanwhile; then the resource fails and says so.
-fn server_command(lab: &LabState, server: &str, address: &str, port: u16) -> String {
-    let host = loopback_fallback(address.parse().expect("the samples have valid addresses"));
+async fn server_command(lab: &LabState, server: &str, address: &str, port: u16) -> String {
+    let host = effective_address(lab, address.parse().expect("the samples have valid addresses")).await;
     let is_free = |port| TcpListener::bind((host, port)).and_then(|listener| listener.local_addr()).ok();
     let candidates = std::iter::once(port).chain(std::iter::repeat_n(0, PORT_ATTEMPTS));
-    let port = candidates.filter_map(is_free).find(|free| reserve(lab, *free)).map_or(port, |free| free.port());
+    let port = candidates.filter_map(is_free).find(|free| lab.addresses.hold(*free)).map_or(port, |free| free.port());
     let program = lab.service_command.first().map(|program| program.to_string_lossy().into_owned()).unwrap_or_default();
     format!("\"{program}\" {server} --address {address} --port {port}")
 }
@@ -191,7 +192,7 @@ fn arbitration_interval(lab: &LabState) -> Option<(&'static str, Value)> {
 }
 
 async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
-    let command = server_command(lab, "sample-web", ADDRESS, PORT);
+    let command = server_command(lab, "sample-web", ADDRESS, PORT).await;
     create_group(lab, "Web").await?;
     create_resource(
         lab,

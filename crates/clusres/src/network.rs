@@ -1,7 +1,8 @@
 //! Addresses, network names and the Samba server: what the network types and file servers are built on.
 
 mod address_lease;
-pub(crate) mod address_mapping;
+pub mod address_mapping;
+pub mod address_reservations;
 pub mod claim_records;
 pub(crate) mod interface;
 pub(crate) mod managed_address;

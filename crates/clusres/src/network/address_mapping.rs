@@ -3,69 +3,54 @@
 //! The cluster keeps the configured address, and a loopback address stands in for it. The address resource shows that in
 //! its property MappedAddress, and the role's programs get it in place of the configured one.
 //!
-//! Mapped addresses and DHCP leases are reserved in the shared directory, by a file `ADDRESS.reserved` that names the holder.
-//! So they are distinct, and stay the same across failovers and restarts.
+//! Mapped addresses and DHCP leases are [reserved](super::address_reservations), so no two labs or roles share one.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::path::Path;
 
-use resapi::codes::win32;
-use resapi::{Error, Result, providers};
-use wolfden_os::{atomic_files, private_files};
+use resapi::providers;
 
-use crate::environment::NodeEnvironment;
+use crate::network::address_reservations::{self, reserve};
 use crate::network::claim_records::{self, AddressRecord};
 use crate::resource_instance::Instance;
 
 /// Environment variable of a role's programs: the effective address that their resource depends on.
 const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
 const FIRST_DHCP_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 77, 100, 1);
-/// How many addresses are tried for one reservation.
-const MAX_CANDIDATES: u32 = 1 << 16;
 
-/// The loopback address that stands in for `configured` in a lab. 10.0.0.50 becomes 127.10.0.50, unless that is taken.
+/// The loopback address that stands in for `configured` in a lab. 10.0.0.50 becomes 127.10.0.50, and a loopback address
+/// stays as it is, unless that is taken. May block until the lab's process has replied.
 ///
 /// # Errors
-/// File system errors.
-pub(crate) fn map_to_loopback(env: &NodeEnvironment, configured: IpAddr) -> Result<IpAddr> {
-    match configured {
-        address if address.is_loopback() => Ok(address),
+/// No address is free, the lab does not reply, or file system errors.
+pub fn map_to_loopback(shared_dir: &Path, configured: IpAddr) -> io::Result<IpAddr> {
+    let preferred = match configured {
         // IPv6 has no other loopback address.
-        IpAddr::V6(_) => Ok(Ipv6Addr::LOCALHOST.into()),
+        IpAddr::V6(_) => return Ok(Ipv6Addr::LOCALHOST.into()),
+        // This one belongs to the whole computer.
+        IpAddr::V4(Ipv4Addr::LOCALHOST) => return Ok(configured),
+        IpAddr::V4(address) if address.is_loopback() => address,
         IpAddr::V4(address) => {
             let [first, _, third, fourth] = address.octets();
-            reserve(env, &address.to_string(), Ipv4Addr::new(127, first, third, fourth)).map(IpAddr::V4)
+            Ipv4Addr::new(127, first, third, fourth)
         }
-    }
+    };
+    reserve(shared_dir, &configured.to_string(), preferred).map(IpAddr::V4)
 }
 
 /// The address that a lab assigns to this resource, as a DHCP server would.
 ///
 /// # Errors
-/// File system errors.
-pub(crate) fn dhcp_lease(instance: &Instance) -> Result<Ipv4Addr> {
-    reserve(&instance.env, instance.file_key(), FIRST_DHCP_ADDRESS)
+/// As [`map_to_loopback`].
+pub(crate) fn dhcp_lease(instance: &Instance) -> io::Result<Ipv4Addr> {
+    reserve(&instance.env.shared_dir, instance.file_key(), FIRST_DHCP_ADDRESS)
 }
 
-/// The first address from `start` on that is free or already reserved for `holder`.
-fn reserve(env: &NodeEnvironment, holder: &str, start: Ipv4Addr) -> Result<Ipv4Addr> {
-    let folder = env.addresses_dir();
-    private_files::create_dir(&folder)?;
-    let candidates = (0..MAX_CANDIDATES).map(|offset| Ipv4Addr::from_bits(start.to_bits() + offset));
-    for candidate in candidates.filter(Ipv4Addr::is_loopback) {
-        let file = folder.join(format!("{candidate}.reserved"));
-        if !file.exists() {
-            // A resource may have this as its static address. It is then reserved for nobody, so that later searches skip it too.
-            let is_static = claim_records::address_path(&env.shared_dir, &candidate.to_string()).record_path().exists();
-            atomic_files::publish_new(&file, if is_static { b"" } else { holder.as_bytes() })?;
-        }
-        if fs::read(&file)? == holder.as_bytes() {
-            return Ok(candidate);
-        }
-    }
-    let text = format!("no loopback address is free; delete the files *.reserved in {}", folder.display());
-    Err(Error::new(win32::ERROR_CLUSTER_IPADDR_IN_USE, text))
+/// Whether `address` is this resource's [`dhcp_lease`], which needs no mapping.
+pub(crate) fn is_dhcp_lease(instance: &Instance, address: IpAddr) -> bool {
+    address_reservations::find(&instance.env.shared_dir, instance.file_key()).is_some_and(|lease| lease == address)
 }
 
 /// The addresses that a resource hands to its programs.
@@ -97,13 +82,9 @@ impl ProgramAddresses {
 
     /// Replaces each configured address in `text` with its mapped address.
     pub(crate) fn translate(&self, text: &str) -> String {
-        let mut text = text.to_owned();
-        for record in &self.online {
-            if let Some(mapped) = &record.mapped_address {
-                text = replace_address(&text, &record.address, mapped);
-            }
-        }
-        text
+        let mappings =
+            self.online.iter().filter_map(|record| Some((&*record.address, record.mapped_address.as_deref()?)));
+        replace_addresses(text, mappings)
     }
 
     /// Translates the values of a program's environment, and adds `WOLFDEN_ADDRESS`.
@@ -117,24 +98,35 @@ impl ProgramAddresses {
     }
 }
 
-/// Replaces `address` wherever it is not part of a longer address, a name or a file's path.
-fn replace_address(text: &str, address: &str, replacement: &str) -> String {
-    let is_ipv6 = address.contains(':');
-    let continues_word =
-        |letter: char| letter.is_alphanumeric() || "._-".contains(letter) || (is_ipv6 && letter == ':');
+/// Replaces the first address of each pair with the second. A replacement is never replaced again.
+fn replace_addresses<'a>(text: &str, mappings: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let mut places = BTreeMap::new();
+    for (address, replacement) in mappings {
+        places.extend(find_address(text, address).map(|start| (start, (address, replacement))));
+    }
+
     let mut result = String::new();
     let mut copied = 0;
-    for (start, _) in text.match_indices(address) {
-        let end = start + address.len();
-        let before = &text[..start];
-        let is_in_path = before.ends_with('/') && !before.ends_with("//");
-        if !is_in_path && !before.ends_with(continues_word) && !text[end..].starts_with(continues_word) {
-            result.push_str(&text[copied..start]);
-            result.push_str(replacement);
-            copied = end;
-        }
+    for (start, (address, replacement)) in places {
+        // An IPv6 address can end in an IPv4 address.
+        let Some(before) = text.get(copied..start) else { continue };
+        result.push_str(before);
+        result.push_str(replacement);
+        copied = start + address.len();
     }
     result + &text[copied..]
+}
+
+/// Where `address` occurs in `text`, except as part of a longer address, a name or a file's path.
+fn find_address(text: &str, address: &str) -> impl Iterator<Item = usize> {
+    let is_ipv6 = address.contains(':');
+    let continues_word =
+        move |letter: char| letter.is_alphanumeric() || "._-".contains(letter) || (is_ipv6 && letter == ':');
+    text.match_indices(address).map(|(start, _)| start).filter(move |start| {
+        let (before, after) = (&text[..*start], &text[start + address.len()..]);
+        let is_in_path = before.ends_with('/') && !before.ends_with("//");
+        !is_in_path && !before.ends_with(continues_word) && !after.starts_with(continues_word)
+    })
 }
 
 #[cfg(test)]
@@ -143,7 +135,7 @@ mod tests {
 
     #[test]
     fn only_whole_addresses_are_replaced() {
-        let replace = |text| replace_address(text, "10.0.0.5", "X");
+        let replace = |text| replace_addresses(text, [("10.0.0.5", "X"), ("X", "Y")]);
         assert_eq!(
             replace("10.0.0.5,--bind=10.0.0.5:80 http://10.0.0.5/ tcp:10.0.0.5"),
             "X,--bind=X:80 http://X/ tcp:X"
@@ -151,29 +143,23 @@ mod tests {
         for unchanged in ["10.0.0.50", "110.0.0.5", "10.0.0.5.conf", "/srv/10.0.0.5/data", "app-10.0.0.5"] {
             assert_eq!(replace(unchanged), unchanged);
         }
-        assert_eq!(replace_address("[fd00::7]:80 fd00::7:1", "fd00::7", "::1"), "[::1]:80 fd00::7:1");
+        assert_eq!(replace_addresses("[fd00::7]:80 fd00::7:1", [("fd00::7", "::1")]), "[::1]:80 fd00::7:1");
     }
 
     #[test]
     fn mapped_addresses_are_distinct_and_stable() {
         let shared = tempfile::tempdir().expect("temp dir");
-        let env = NodeEnvironment {
-            node: "n1".into(),
-            shared_dir: shared.path().into(),
-            run_dir: "/r".into(),
-            guard: "/g".into(),
-            is_lab: true,
-        };
         let cases = [
             ("10.0.0.50", "127.10.0.50"),
             ("10.1.0.50", "127.10.0.51"),
             ("10.0.0.51", "127.10.0.52"),
             ("192.168.1.9", "127.192.1.9"),
             ("127.0.9.1", "127.0.9.1"),
+            ("127.10.0.50", "127.10.0.53"),
             ("fd00::7", "::1"),
         ];
         for (configured, expected) in cases.iter().chain(cases.iter().rev()) {
-            let mapped = map_to_loopback(&env, configured.parse().expect("an address")).expect("reserved");
+            let mapped = map_to_loopback(shared.path(), configured.parse().expect("an address")).expect("reserved");
             assert_eq!(mapped.to_string(), *expected);
         }
     }

@@ -103,8 +103,9 @@ impl Drop for ManagedAddress {
 
 /// The address at which `configured` is served. Logs the mapping, if there is one.
 fn effective_address(instance: &Instance, configured: IpAddr) -> Result<IpAddr> {
+    let is_mapped = instance.env.is_lab && !address_mapping::is_dhcp_lease(instance, configured);
     let preferred =
-        if instance.env.is_lab { address_mapping::map_to_loopback(&instance.env, configured)? } else { configured };
+        if is_mapped { address_mapping::map_to_loopback(&instance.env.shared_dir, configured)? } else { configured };
     let effective = loopback_fallback(preferred);
     let log = instance.context.log();
     if effective != configured {

@@ -1,0 +1,40 @@
+//! The lab's part in [reserving addresses](clusres::network::address_reservations).
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+use clusres::network::address_reservations::LabReservations;
+use tokio::net::UdpSocket;
+
+pub(super) struct Addresses {
+    socket: UdpSocket,
+    reservations: Mutex<LabReservations>,
+}
+
+impl Addresses {
+    pub(super) fn new(shared_dir: &Path) -> io::Result<Addresses> {
+        let socket = std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+        socket.set_nonblocking(true)?;
+        let reservations = LabReservations::new(shared_dir, socket.local_addr()?.port())?;
+        Ok(Addresses { socket: UdpSocket::from_std(socket)?, reservations: Mutex::new(reservations) })
+    }
+
+    /// Confirms the reservations of the lab's resources. Returns only if the socket fails.
+    pub(super) async fn serve(&self) {
+        while let Ok((_, sender)) = self.socket.recv_from(&mut [0]).await {
+            let confirmed = self.reservations.lock().unwrap_or_else(PoisonError::into_inner).confirm();
+            match confirmed {
+                // If the reply is lost, the resource asks again.
+                Ok(()) => drop(self.socket.send_to(&[], sender).await),
+                Err(error) => tracing::warn!("an address cannot be reserved: {error}"),
+            }
+        }
+    }
+
+    /// See [`LabReservations::hold`].
+    pub(super) fn hold(&self, address: SocketAddr) -> bool {
+        self.reservations.lock().unwrap_or_else(PoisonError::into_inner).hold(address)
+    }
+}

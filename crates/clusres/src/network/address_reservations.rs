@@ -1,0 +1,154 @@
+//! Reserves loopback addresses among all labs on this computer.
+//!
+//! A file `ADDRESS.reserved` in a lab's shared directory names the holder within that lab, so an address stays the same
+//! across failovers and restarts. For each file, the lab's own process binds a UDP socket to that address. The socket
+//! excludes other labs, whoever runs them, and is released however the lab ends.
+//!
+//! 1. A resource creates the file, and sends the lab an empty datagram.
+//! 2. The lab binds a socket for each new file, or removes the file if another lab has the address. Then it replies.
+//! 3. If the file is still there, the address is reserved.
+//!
+//! The datagram carries no request, so it needs no authentication.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use wolfden_os::lab_clock::Instant;
+use wolfden_os::{atomic_files, private_files};
+
+use crate::environment::addresses_dir;
+
+/// The UDP port that stands for its whole address. Nothing is ever sent to it.
+const LOCK_PORT: u16 = 7820;
+/// Holds the port of 127.0.0.1 at which the lab confirms reservations.
+const LAB_PORT_FILE: &str = "lab.port";
+const SUFFIX: &str = ".reserved";
+/// How many addresses are tried for one reservation.
+const MAX_CANDIDATES: u32 = 4096;
+/// How long the lab may take to confirm a reservation, in lab time, and how often it is asked meanwhile.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(30);
+const RESEND_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The lab's side: the sockets that it holds for as long as it runs.
+#[derive(Debug)]
+pub struct LabReservations {
+    folder: PathBuf,
+    sockets: BTreeMap<SocketAddr, UdpSocket>,
+}
+
+impl LabReservations {
+    /// Takes back the addresses that the lab had before, as far as they are free. The lab must answer each datagram that
+    /// arrives at `lab_port`, after calling [`LabReservations::confirm`].
+    ///
+    /// # Errors
+    /// File system errors.
+    pub fn new(shared_dir: &Path, lab_port: u16) -> io::Result<LabReservations> {
+        let folder = addresses_dir(shared_dir);
+        private_files::create_dir(&folder)?;
+        private_files::write(&folder.join(LAB_PORT_FILE), lab_port.to_string())?;
+        let mut reservations = LabReservations { folder, sockets: BTreeMap::new() };
+        reservations.confirm()?;
+        Ok(reservations)
+    }
+
+    /// Step 2.
+    ///
+    /// # Errors
+    /// File system errors.
+    pub fn confirm(&mut self) -> io::Result<()> {
+        for address in reserved_addresses(&self.folder) {
+            if !self.hold((address, LOCK_PORT).into()) {
+                fs::remove_file(reservation_file(&self.folder, address))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reserves one port, which is all that a role can have to itself on a computer with a single loopback address.
+    /// Returns false if another lab has it.
+    pub fn hold(&mut self, address: SocketAddr) -> bool {
+        let Entry::Vacant(entry) = self.sockets.entry(address) else { return true };
+        match UdpSocket::bind(address) {
+            Ok(socket) => {
+                entry.insert(socket);
+                true
+            }
+            // No lab can have an address that this computer lacks.
+            Err(error) => error.kind() == io::ErrorKind::AddrNotAvailable,
+        }
+    }
+}
+
+/// The address that is reserved for `holder`, if any.
+pub(super) fn find(shared_dir: &Path, holder: &str) -> Option<Ipv4Addr> {
+    let folder = addresses_dir(shared_dir);
+    reserved_addresses(&folder).into_iter().find(|address| is_held_by(&reservation_file(&folder, *address), holder))
+}
+
+/// The address that is reserved for `holder`, or else the first free one from `start` on. Blocks until the lab has
+/// confirmed a new reservation.
+///
+/// # Errors
+/// `AddrInUse` if no address is free, `TimedOut` if the lab does not reply, and file system errors.
+pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::Result<Ipv4Addr> {
+    if let Some(address) = find(shared_dir, holder) {
+        return Ok(address);
+    }
+    let folder = addresses_dir(shared_dir);
+    private_files::create_dir(&folder)?;
+
+    let candidates = (0..MAX_CANDIDATES).map(|offset| Ipv4Addr::from_bits(start.to_bits() + offset));
+    for candidate in candidates.filter(Ipv4Addr::is_loopback) {
+        let file = reservation_file(&folder, candidate);
+        if !file.exists() && atomic_files::publish_new(&file, holder.as_bytes())? {
+            ask_lab(&folder).inspect_err(|_| drop(fs::remove_file(&file)))?;
+        }
+        if is_held_by(&file, holder) {
+            return Ok(candidate);
+        }
+    }
+    let text = format!(
+        "no loopback address after {start} is free; check that no other program uses UDP port {LOCK_PORT}, or delete \
+         the files *{SUFFIX} in {}",
+        folder.display()
+    );
+    Err(io::Error::new(io::ErrorKind::AddrInUse, text))
+}
+
+fn ask_lab(folder: &Path) -> io::Result<()> {
+    let port: u16 = match fs::read_to_string(folder.join(LAB_PORT_FILE)) {
+        // The resource is hosted by a test, without a lab process.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        text => text?.parse().map_err(io::Error::other)?,
+    };
+    let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
+    socket.connect((Ipv4Addr::LOCALHOST, port))?;
+    socket.set_read_timeout(Some(RESEND_INTERVAL))?;
+
+    let started = Instant::now();
+    while started.elapsed() < CONFIRMATION_TIMEOUT {
+        socket.send(&[])?;
+        match socket.recv(&mut [0]) {
+            Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) => {}
+            reply => return reply.map(drop),
+        }
+    }
+    Err(io::Error::new(io::ErrorKind::TimedOut, "the lab did not confirm the address; check that it is not suspended"))
+}
+
+fn reserved_addresses(folder: &Path) -> Vec<Ipv4Addr> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.strip_suffix(SUFFIX)?.parse().ok()).collect()
+}
+
+fn reservation_file(folder: &Path, address: Ipv4Addr) -> PathBuf {
+    folder.join(format!("{address}{SUFFIX}"))
+}
+
+fn is_held_by(file: &Path, holder: &str) -> bool {
+    fs::read(file).is_ok_and(|content| content == holder.as_bytes())
+}
