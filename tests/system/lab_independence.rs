@@ -152,3 +152,31 @@ fn labs_that_are_configured_alike_get_distinct_addresses() {
         serves three 127.192.2.50 127.0.9.1
         serves one 127.192.2.52 127.0.9.3"#]);
 }
+
+#[requires(namespaces, ip, procps)]
+#[test]
+fn lab_ends_when_its_folder_is_gone_and_leaves_the_path_alone() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        cluster up --dir lab --detach
+        cluster group online 'Cluster Group' --wait
+        mv lab moved
+        eventually nothing_is_left
+        if find lab; then exit 1; fi
+
+        # The first lab notices only after a second one has started at the same path.
+        cluster up --dir lab --nodes 1 --detach
+        first=$(pgrep -f '[b]ackground-process')
+        kill -STOP $first
+        rm -rf lab
+        cluster up --dir lab --nodes 1 --detach
+        start_role true
+        application=$(eventually pgrep -x sleep)
+        kill -CONT $first
+        eventually test ! -e /proc/$first/exe
+        shows '^S' ps -o state= -p $application
+        cluster down
+        eventually nothing_is_left"#,
+    ]);
+}

@@ -42,6 +42,8 @@ pub enum LabError {
     ListenAt { address: std::net::SocketAddr, error: io::Error },
     #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
     NotALab(PathBuf),
+    #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]
+    FolderGone(PathBuf),
     /// Another lab has the directory.
     #[error(
         "a lab is already running in {path} (process {pid}, at {url}). To stop it, run `cluster --cluster {url} down`"

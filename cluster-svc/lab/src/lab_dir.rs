@@ -8,6 +8,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -43,6 +44,8 @@ const SYSTEM_ENTRIES: [&str; 2] = ["lost+found", ".DS_Store"];
 const MAX_LOCK_BYTES: u64 = 4096;
 /// How long to wait for the lab that holds the folder to mark itself as stopping, before the new one is refused.
 const HOLDER_GRACE: Duration = Duration::from_secs(2);
+/// How often a lab checks that its folder is still there.
+const PRESENCE_INTERVAL: Duration = Duration::from_millis(500);
 /// How often the lock is tried.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -176,6 +179,21 @@ impl LabDir {
             lock.set_len(text.len() as u64)
         };
         write().map_err(|error| LabError::Directory { path: self.path.clone(), error })
+    }
+
+    /// Whether the folder was deleted or moved. Its path may belong to something else by now.
+    pub(super) fn is_gone(&self) -> bool {
+        let identity = |file: std::fs::Metadata| (file.dev(), file.ino());
+        match std::fs::metadata(self.path.join(LOCK_FILE)) {
+            Ok(at_path) => self.lock.metadata().is_ok_and(|own| identity(own) != identity(at_path)),
+            Err(error) => matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory),
+        }
+    }
+
+    pub(super) async fn wait_until_gone(&self) {
+        while !self.is_gone() {
+            tokio::time::sleep(PRESENCE_INTERVAL).await;
+        }
     }
 
     /// How many networks the nodes in this folder share; 0 when they have one address each.

@@ -49,6 +49,8 @@ pub(super) struct LabState {
     /// Held as long as the lab lives.
     pub(super) folder: LabDir,
     pub(super) directory: PathBuf,
+    /// A random id of this run of the lab, which the processes of its nodes have in their environment.
+    pub(super) run_id: String,
     pub(super) url: String,
     pub(super) client: reqwest::Client,
     /// A typed client of the lab's own server.
@@ -158,6 +160,7 @@ impl LabState {
             options,
             directory: folder.path.clone(),
             folder,
+            run_id: wolfden_os::random::token(),
             rest: rest::Client::new(&url, token.text.clone())?,
             url,
             client,

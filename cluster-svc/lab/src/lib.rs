@@ -8,6 +8,7 @@
 //!   in place and returns at the next start.
 //! - On Ctrl-C, SIGTERM, terminal hangup or `POST /lab/end`, the lab waits for that shutdown, kills whatever does not exit, and removes
 //!   its directory if temporary.
+//! - If its folder is deleted or moved, the lab kills the nodes at once, and no longer touches that path.
 //! - On `kill -9` of the lab, the process groups of frozen services are orphaned, so the OS wakes them. The next lab in
 //!   the same folder waits for leftover processes.
 //!
@@ -156,6 +157,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     let mut end_request = lab.state.end_request.subscribe();
     let ready = tokio::select! {
         started = lab.start() => started,
+        () = lab.state.folder.wait_until_gone() => Err(LabError::FolderGone(lab.state.directory.clone())),
         _ = interrupt.recv() => Ok(false),
         _ = terminate.recv() => Ok(false),
         _ = hang_up.recv() => Ok(false),
@@ -174,7 +176,12 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
             _ = terminate.recv() => {}
             _ = hang_up.recv() => {}
             _ = end_request.changed() => {}
+            () = lab.state.folder.wait_until_gone() => {}
         }
+    }
+    if lab.state.folder.is_gone() {
+        lab.abandon().await;
+        return Err(LabError::FolderGone(lab.state.directory.clone()));
     }
     print_line!("stopping ...");
     tokio::select! {
@@ -367,7 +374,7 @@ impl RunningLab {
     pub async fn abandon(&self) {
         self.state.kill_all().await;
         let should_delete = self.state.end_request.borrow().is_some_and(|request| request.delete);
-        if should_delete {
+        if should_delete && !self.state.folder.is_gone() {
             self.state.folder.delete(&self.state.names());
         }
         discovery::withdraw(&self.state);

@@ -26,7 +26,7 @@ pub(super) async fn watch(lab: Arc<LabState>, name: String, service: u32) {
     let mut needs_fencing = true;
     loop {
         let current_service = lab.state().members.get(&name).and_then(LabNode::process_id);
-        if current_service.is_some_and(|current| current != service) {
+        if current_service.is_some_and(|current| current != service) || lab.folder.is_gone() {
             return;
         }
         // These are listed first, so that they cannot include the monitors of a watchdog that starts meanwhile.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clusres::environment::LAB_VARIABLE;
 use cluster_api::codes::win32;
 use cluster_api::{Level, Refusal};
 use cluster_engine::ProcessState;
@@ -14,6 +15,7 @@ use futures_util::future::join_all;
 use rustix::process::Signal;
 use wolfden_os::extras::cgroup;
 use wolfden_os::process_info;
+use wolfden_os::process_set::ProcessSet;
 
 use super::lab_state::LabState;
 use super::node_process::{self, LabNode, ServiceProcess, to_pid};
@@ -272,9 +274,30 @@ impl LabState {
             state.is_stopping = true;
             state.checker.take().iter().for_each(super::library_check::CheckProcess::kill);
         }
+        if self.folder.is_gone() {
+            return self.kill_without_process_files().await;
+        }
         for name in self.names() {
             self.kill_processes(&name).await;
         }
+    }
+
+    /// Kills all nodes after their folders have gone. Any process files at their paths belong to another lab.
+    async fn kill_without_process_files(&self) {
+        let services = self.state().members.values().filter_map(LabNode::process_id).map(u32::cast_signed).collect();
+        let mut processes = ProcessSet {
+            process_groups: services,
+            variable: Some((LAB_VARIABLE, vec![self.run_id.clone().into()])),
+            ..ProcessSet::default()
+        };
+        processes.control_groups = processes.stop_if(|_| true).into_iter().filter_map(cgroup::of_process).collect();
+        for _ in 0..MAX_KILL_ROUNDS {
+            if processes.kill().is_empty() {
+                break;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        processes.control_groups.iter().for_each(|group| cgroup::remove(group));
     }
 
     /// Waits until these nodes have no service, so that they can be started.

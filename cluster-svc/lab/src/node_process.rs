@@ -353,7 +353,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .envs(paths.temp_variables())
         .args(base_args)
         .args(options)
-        .env(clusres::environment::LAB_VARIABLE, "1")
+        .env(clusres::environment::LAB_VARIABLE, &lab.run_id)
         .env(lab_clock::VARIABLE, lab.clock_keeper.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

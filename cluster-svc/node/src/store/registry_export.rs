@@ -193,6 +193,10 @@ fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
         ExportSource::State(state) => state,
     };
     let position = postcard::to_stdvec(&(state.applied, state.at))?;
+    // sled would create the parent folders of a node whose folder has been deleted or moved.
+    if !folder.is_dir() {
+        return Ok(());
+    }
     let mut copy = open_copy(&folder.join(SLED_DIR))?;
     Ok(copy.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?)
 }

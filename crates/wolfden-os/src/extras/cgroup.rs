@@ -31,14 +31,23 @@ pub fn processes(group: &Path) -> Vec<i32> {
     direct_members.chain(child_groups(group).iter().flat_map(|group| processes(group))).collect()
 }
 
+/// The group of a process, if [`create`] has made it below the group of this process.
+pub fn of_process(pid: i32) -> Option<PathBuf> {
+    let group = find_group(&super::read_proc("self/mountinfo")?, &super::read_proc(&format!("{pid}/cgroup"))?)?;
+    (is_ours(&group) && group.parent()? == own_group()?).then_some(group)
+}
+
 /// Removes a cgroup and its child groups. The kernel refuses to remove one that is not empty.
 pub fn remove(group: &Path) {
     // The path was read from a file, so check that it names one of our groups.
-    let is_ours = group.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(PREFIX));
-    if is_ours {
+    if is_ours(group) {
         child_groups(group).iter().for_each(|group| drop(fs::remove_dir(group)));
         let _ = fs::remove_dir(group);
     }
+}
+
+fn is_ours(group: &Path) -> bool {
+    group.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.starts_with(PREFIX))
 }
 
 fn child_groups(group: &Path) -> Vec<PathBuf> {
