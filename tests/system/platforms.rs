@@ -194,9 +194,9 @@ fn public_url_admits_a_proxy_and_no_other_site() {
     run(&[r#"
         shows '^dashboard: https://lab.example/\?token=' cluster up --dir lab --nodes 1 --public-url https://lab.example --detach
         link=$(cluster dashboard)
-        test "$(status -D headers -H 'Host: lab.example' "http://127.0.0.1:7820${link#https://lab.example}")" = 200
+        test "$(status -u guest:word -D headers -H 'Host: lab.example' "http://127.0.0.1:7820${link#https://lab.example}")" = 200
         cookie=$(sed -n 's/^set-cookie: \([^;]*\);.*Secure.*/\1/p' headers)
-        request() { rm -f jar; status -H "Cookie: $cookie" -H "Host: $1" -H "Origin: $2" http://127.0.0.1:7820/api/v1/nodes; }
+        request() { rm -f jar; status -u guest:word -H "Cookie: $cookie" -H "Host: $1" -H "Origin: $2" http://127.0.0.1:7820/api/v1/nodes; }
         test "$(request lab.example https://lab.example)" = 200
         test "$(request 127.0.0.1:7820 https://lab.example)" = 200
         test "$(request lab.example https://other.example)" = 403

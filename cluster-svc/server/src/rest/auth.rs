@@ -267,7 +267,7 @@ impl Authenticator {
             return browser_auth::unauthorized_page(request.headers());
         }
         let file = self.0.tokens.borrow().file.display().to_string();
-        let reason = match request.headers().get(AUTHORIZATION) {
+        let reason = match bearer_token(request.headers()) {
             Some(_) => "This cluster does not know the token that was sent; it may have been revoked or replaced.",
             None => "This request needs the token of this cluster.",
         };
@@ -290,10 +290,8 @@ async fn authenticate(State(auth): State<Authenticator>, mut request: Request, n
     let forbidden = |refusal| ApiError::with_status(StatusCode::FORBIDDEN, refusal).into_response();
     let peer = request.extensions().get::<PeerSocket>().cloned().unwrap_or_default();
     let headers = request.headers();
-    let principal = match header_str(headers, AUTHORIZATION.as_str()) {
-        Some(authorization) => {
-            auth.authenticate_token(authorization.strip_prefix("Bearer ").unwrap_or_default().trim()).await
-        }
+    let principal = match bearer_token(headers) {
+        Some(token) => auth.authenticate_token(token).await,
         None => {
             if let Err(refusal) =
                 check_same_origin(&auth, request.uri(), headers, browser_auth::is_navigation(&request))
@@ -333,6 +331,13 @@ async fn authenticate(State(auth): State<Authenticator>, mut request: Request, n
         None => ApiError::with_status(StatusCode::UNAUTHORIZED, Refusal::new(win32::ERROR_ACCESS_DENIED, text))
             .into_response(),
     }
+}
+
+/// Other schemes are ignored, because a proxy that asks for a password may pass that on. A scheme's name is
+/// case-insensitive (RFC 9110, 11.1).
+fn bearer_token(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = header_str(headers, AUTHORIZATION.as_str())?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("Bearer").then_some(token.trim())
 }
 
 /// The request again, if it sends a control code that only reads. It is decided here and not in the handler, because a
