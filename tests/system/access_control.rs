@@ -10,7 +10,7 @@ use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
 use serde_json::{Value, json};
 use test_requirements::requires;
 use wolfden_tests::artifacts;
-use wolfden_tests::lab::Lab;
+use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::{OtherUser, make_world_readable};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::rest_client::RestClient;
@@ -271,5 +271,25 @@ fn read_only_token_cannot_write_through_any_interface() {
     for api in [&*lab, &node] {
         assert_eq!(api.send("GET", "/api/v1/cluster", None, &auth_header).status, 401);
     }
+    lab.shutdown();
+}
+
+#[test]
+fn slow_lab_does_not_report_a_token_as_revoked() {
+    let test_dir = TestDir::new();
+    let lab = Lab::up(&test_dir, 1);
+    let created = lab::run_cli(&test_dir, &["token", "create", "reader", "--read-only"]);
+    let reader = RestClient::with_token(lab.url(), String::from_utf8_lossy(&created.stdout).trim());
+    let _ = reader.get("/lab");
+    let node = lab.node("n1");
+
+    let stopped = lab::freeze_service_and_monitors(&test_dir, "n1");
+    let response = reader.request("GET", "/lab", Value::Null);
+    let status = combined_output(&lab::run_cli(&test_dir, &["--cluster", node.url(), "status"]));
+    lab::thaw(&stopped);
+    assert!(status.contains("is slow"), "{status}");
+    assert!(response.status == 503 && response.body.to_string().contains("slow"), "{response:?}");
+    lab.wait_for_quorum();
+    let _ = reader.get("/lab");
     lab.shutdown();
 }

@@ -90,6 +90,8 @@ impl Session {
                     Ok(_) | Err(_) => CliError::AccessDenied(error).into(),
                 });
             }
+            // A request without the token would be refused once the cluster has caught up.
+            Err(error) if error.kind() == ErrorKind::TimedOut => return Err(error.into()),
             // The first request will report the problem.
             Err(_) => String::new(),
         };

@@ -355,7 +355,12 @@ impl LabState {
 
     /// Asks a node for a small JSON document.
     pub(super) async fn get_json(&self, api: &str, path: &str) -> Option<serde_json::Value> {
-        let response = self.client.get(self.token.url(api, path)).timeout(REQUEST_TIMEOUT).send().await.ok()?;
-        response.error_for_status().ok()?.json().await.ok()
+        self.try_get_json(api, path).await.ok()
+    }
+
+    /// Like [`LabState::get_json`], with the reason for a failure.
+    pub(super) async fn try_get_json(&self, api: &str, path: &str) -> reqwest::Result<serde_json::Value> {
+        let response = self.client.get(self.token.url(api, path)).timeout(REQUEST_TIMEOUT).send().await?;
+        response.error_for_status()?.json().await
     }
 }

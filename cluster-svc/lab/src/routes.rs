@@ -16,7 +16,7 @@ use axum::{Json, Router};
 use cluster_api::Refusal;
 use cluster_api::codes::win32;
 use cluster_server::requests::backend::BoxFuture;
-use cluster_server::rest::auth::READ_ONLY_TOKENS_KEY;
+use cluster_server::rest::auth::{AuthError, READ_ONLY_TOKENS_KEY};
 use cluster_server::rest::error::ApiError;
 use cluster_server::rest::handlers::events_and_log::{LogQuery, log_response};
 use cluster_server::rest::lab_routes::LabRoute;
@@ -40,18 +40,23 @@ const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;
 pub(super) fn authenticator(lab: &Arc<LabState>, port: u16) -> Authenticator {
     let exposure = lab.options.exposure.clone();
     let (token, lab) = (lab.token.clone(), Arc::clone(lab));
-    let is_reader = move |fingerprint: String| -> BoxFuture<'static, bool> {
-        let lab = Arc::clone(&lab);
-        Box::pin(async move {
-            for api in lab.ranked_apis() {
-                if let Some(key) = lab.get_json(&api, &format!("{PREFIX}/registry?key={READ_ONLY_TOKENS_KEY}")).await {
-                    return key["Values"].as_array().into_iter().flatten().any(|value| value["Value"] == fingerprint);
-                }
+    let check = move |digest| -> BoxFuture<'static, _> { Box::pin(check_read_only_token(Arc::clone(&lab), digest)) };
+    Authenticator::exposed(token.into_watch(), port, exposure, Arc::new(check))
+}
+
+async fn check_read_only_token(lab: Arc<LabState>, digest: String) -> Result<(), AuthError> {
+    for api in lab.ranked_apis() {
+        match lab.try_get_json(&api, &format!("{PREFIX}/registry?key={READ_ONLY_TOKENS_KEY}")).await {
+            Ok(key) => {
+                let is_known = key["Values"].as_array().into_iter().flatten().any(|value| value["Value"] == digest);
+                return if is_known { Ok(()) } else { Err(AuthError::Invalid) };
             }
-            false
-        })
-    };
-    Authenticator::exposed(token.into_watch(), port, exposure, Arc::new(is_reader))
+            // The key is created with the first token.
+            Err(error) if error.status() == Some(StatusCode::NOT_FOUND) => return Err(AuthError::Invalid),
+            Err(_) => {}
+        }
+    }
+    Err(AuthError::Unverified)
 }
 
 /// All routes of the lab's server.

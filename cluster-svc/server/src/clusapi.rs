@@ -92,7 +92,7 @@ impl ClusapiService {
         let frames = if principal.require_write_access().is_ok() { rpc::FRAMES } else { READER_FRAMES };
         loop {
             let read = cluster_node::net::frames::read::<Request>(&mut connection, frames);
-            let request = match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await {
+            let request = match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await.ok() {
                 Some(Ok(Ok(Some(request)))) => request,
                 Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,
                 Some(Ok(Err(error))) => return tracing::warn!("a program that calls clusapi: {error}"),
@@ -101,7 +101,7 @@ impl ClusapiService {
                 Err(refusal) if !request.is_allowed_with_read_access() => {
                     Some(encode(&refusal_response(refusal)).into())
                 }
-                Ok(()) | Err(_) => principal.while_valid(self.handle_request(request)).await,
+                Ok(()) | Err(_) => principal.while_valid(self.handle_request(request)).await.ok(),
             };
             let Some(frame) = frame else { return };
             if connection.write_all(&frame).await.is_err() || connection.flush().await.is_err() {

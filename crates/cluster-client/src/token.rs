@@ -64,8 +64,8 @@ pub fn is_token(text: &str) -> bool {
 /// authority.
 ///
 /// # Errors
-/// `PermissionDenied` when the cluster belongs to somebody else, or the variable holds no token; otherwise connection
-/// errors.
+/// `PermissionDenied` when the cluster belongs to somebody else, or the variable holds no token; `TimedOut` when the
+/// cluster is slow; otherwise connection errors.
 pub fn discover_token(address: &str) -> Result<String> {
     if let Some(token) = token_from_env() {
         let text = format!(
@@ -78,7 +78,10 @@ pub fn discover_token(address: &str) -> Result<String> {
     }
     let local_endpoint = discovery::local_endpoint().filter(|local_endpoint| http::is_loopback(local_endpoint));
     let local_endpoint = local_endpoint.unwrap_or_else(|| format!("http://127.0.0.1:{}", discovery::DEFAULT_PORT));
-    local_token(&local_endpoint).map_err(|_| {
+    local_token(&local_endpoint).map_err(|error| {
+        if error.kind() == ErrorKind::TimedOut {
+            return error;
+        }
         denied(format!(
             "there is no token for {address}, because this computer has no node of a multi-machine cluster. Set \
              {TOKEN_VARIABLE} to the output of `cluster token` on one of the cluster's nodes"
@@ -118,9 +121,19 @@ fn token_from_env() -> Option<String> {
 
 /// The token in the file that the server at a loopback address names.
 fn local_token(address: &str) -> Result<String> {
-    let mut stream = http::dial(address, CHALLENGE_TIMEOUT)?;
-    let head = http::get(&mut stream, address, PATH, "1.0", &[])?;
-    head.body(&mut stream)?;
+    let explain_timeout = |error: Error| match error.kind() {
+        ErrorKind::TimedOut | ErrorKind::WouldBlock => {
+            let text = format!(
+                "the cluster at {address} is slow or suspended, and did not respond within {} seconds. Try again",
+                CHALLENGE_TIMEOUT.as_secs()
+            );
+            Error::new(ErrorKind::TimedOut, text)
+        }
+        _ => error,
+    };
+    let mut stream = http::dial(address, CHALLENGE_TIMEOUT).map_err(explain_timeout)?;
+    let head = http::get(&mut stream, address, PATH, "1.0", &[]).map_err(explain_timeout)?;
+    head.body(&mut stream).map_err(explain_timeout)?;
     let Some(file) = head.header(FILE_HEADER) else {
         return Err(Error::other(format!("{address} does not appear to be a cluster of this Wolfden version")));
     };

@@ -54,7 +54,16 @@ const CHUNKS_PER_CHECK: usize = 256;
 pub use cluster_engine::state::READ_ONLY_TOKENS_KEY;
 
 /// Checks whether the cluster has a read-only token with this digest ([`token_digest`]).
-pub type ReadOnlyTokenCheck = Arc<dyn Fn(String) -> BoxFuture<'static, bool> + Send + Sync>;
+pub type ReadOnlyTokenCheck = Arc<dyn Fn(String) -> BoxFuture<'static, Result<(), AuthError>> + Send + Sync>;
+
+/// Why a credential is not accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuthError {
+    /// It is missing or wrong, or was revoked.
+    Invalid,
+    /// No node has answered in time whether it is valid.
+    Unverified,
+}
 
 /// Authenticates requests.
 #[derive(Clone)]
@@ -115,9 +124,11 @@ pub fn read_only_token_check(backend: Arc<dyn Backend>) -> ReadOnlyTokenCheck {
             // The token may just have been created or revoked at another node. Without quorum, fall back to local
             // state.
             let _ = tokio::time::timeout(consistency::CATCH_UP_TIMEOUT, backend.catch_up()).await;
-            let Ok(snapshot) = backend.snapshot().await else { return false };
+            let Ok(snapshot) = backend.snapshot().await else { return Err(AuthError::Unverified) };
             let digests = snapshot.state.hive.key(READ_ONLY_TOKENS_KEY);
-            digests.is_some_and(|key| key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&digest)))
+            let is_known =
+                digests.is_some_and(|key| key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&digest)));
+            if is_known { Ok(()) } else { Err(AuthError::Invalid) }
         })
     })
 }
@@ -182,10 +193,11 @@ impl Authenticator {
     }
 
     /// Opens a session for the read-only token with this digest, if the cluster has it.
-    pub(super) async fn open_read_only_session(&self, digest: String) -> Option<Principal> {
-        let rotation = self.open_session(&self.token())?;
+    pub(super) async fn open_read_only_session(&self, digest: String) -> Result<Principal, AuthError> {
+        let rotation = self.open_session(&self.token()).ok_or(AuthError::Invalid)?;
         let session = ReadOnlySession { rotation, digest, read_only_check: Arc::clone(&self.0.read_only_check) };
-        session.is_valid().await.then_some(Principal::Reader(session))
+        session.check().await?;
+        Ok(Principal::Reader(session))
     }
 
     /// Where the server listens.
@@ -249,14 +261,14 @@ impl Authenticator {
     }
 
     /// Authenticates a bearer token.
-    pub(super) async fn authenticate_token(&self, token: &str) -> Option<Principal> {
+    pub(super) async fn authenticate_token(&self, token: &str) -> Result<Principal, AuthError> {
         let cluster_token = self.token();
         if token::secrets_equal(token, &cluster_token) {
-            return self.open_session(&cluster_token).map(Principal::Owner);
+            return self.open_session(&cluster_token).map(Principal::Owner).ok_or(AuthError::Invalid);
         }
         // A malformed token is not worth a cluster lookup.
         if !token::is_token(token) {
-            return None;
+            return Err(AuthError::Invalid);
         }
         self.open_read_only_session(token_digest(token)).await
     }
@@ -307,7 +319,11 @@ async fn authenticate(State(auth): State<Authenticator>, mut request: Request, n
             auth.authenticate_cookie(headers, &peer).await
         }
     };
-    let Some(principal) = principal else { return auth.unauthorized(&request) };
+    let principal = match principal {
+        Ok(principal) => principal,
+        Err(AuthError::Invalid) => return auth.unauthorized(&request),
+        Err(AuthError::Unverified) => return unverified_response(),
+    };
     if let Err(response) = http::assign_pool(request.headers(), principal.pool()) {
         return *response;
     }
@@ -325,12 +341,22 @@ async fn authenticate(State(auth): State<Authenticator>, mut request: Request, n
     let may_change = !request.method().is_safe() && principal.require_write_access().is_ok();
     let text = "The token of this request was revoked or replaced before it was answered.";
     match principal.while_valid(next.run(request)).await {
-        Some(response) => principal.end_stream_on_revocation(response),
+        Ok(response) => principal.end_stream_on_revocation(response),
+        Err(AuthError::Unverified) => unverified_response(),
         // It may have been committed before the rotation.
-        None if may_change => ApiError::from(RequestError::unknown(text)).into_response(),
-        None => ApiError::with_status(StatusCode::UNAUTHORIZED, Refusal::new(win32::ERROR_ACCESS_DENIED, text))
-            .into_response(),
+        Err(AuthError::Invalid) if may_change => ApiError::from(RequestError::unknown(text)).into_response(),
+        Err(AuthError::Invalid) => {
+            ApiError::with_status(StatusCode::UNAUTHORIZED, Refusal::new(win32::ERROR_ACCESS_DENIED, text))
+                .into_response()
+        }
     }
+}
+
+/// The 503 response for [`AuthError::Unverified`].
+pub(super) fn unverified_response() -> Response {
+    let text = "The nodes are slow or not running, so the read-only token could not be checked. Try again shortly.";
+    ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text))
+        .into_response()
 }
 
 /// Other schemes are ignored, because a proxy that asks for a password may pass that on. A scheme's name is
@@ -382,7 +408,7 @@ impl Principal {
     pub async fn is_valid(&self) -> bool {
         match self {
             Principal::Owner(session) | Principal::Page(session) => session.is_valid(),
-            Principal::Reader(session) => session.is_valid().await,
+            Principal::Reader(session) => session.check().await.is_ok(),
         }
     }
 
@@ -392,7 +418,7 @@ impl Principal {
             let Principal::Reader(session) = self else { return std::future::pending().await };
             loop {
                 tokio::time::sleep(REVOCATION_CHECK_INTERVAL).await;
-                if !session.is_valid().await {
+                if session.check().await == Err(AuthError::Invalid) {
                     return;
                 }
             }
@@ -404,14 +430,18 @@ impl Principal {
         }
     }
 
-    /// Runs `work` for this client. `None` if the credentials have ceased to be valid meanwhile: `work` is abandoned,
-    /// commits nothing after a rotation, and its result is withheld.
-    pub async fn while_valid<T>(&self, work: impl Future<Output = T>) -> Option<T> {
-        let output = authorization::run(self.token_session().token.clone(), self.revoked(), work).await?;
-        match self {
-            Principal::Owner(_) | Principal::Page(_) => Some(output),
-            Principal::Reader(session) => session.is_valid().await.then_some(output),
+    /// Runs `work` for this client.
+    ///
+    /// # Errors
+    /// The credentials are no longer known to be valid: `work` is abandoned, commits nothing after a rotation, and its
+    /// result is withheld.
+    pub async fn while_valid<T>(&self, work: impl Future<Output = T>) -> Result<T, AuthError> {
+        let output = authorization::run(self.token_session().token.clone(), self.revoked(), work).await;
+        let output = output.ok_or(AuthError::Invalid)?;
+        if let Principal::Reader(session) = self {
+            session.check().await?;
         }
+        Ok(output)
     }
 
     fn token_session(&self) -> &TokenSession {
@@ -454,8 +484,9 @@ impl TokenSession {
 }
 
 impl ReadOnlySession {
-    async fn is_valid(&self) -> bool {
-        (self.read_only_check)(self.digest.clone()).await && self.rotation.is_valid()
+    async fn check(&self) -> Result<(), AuthError> {
+        let result = (self.read_only_check)(self.digest.clone()).await;
+        if self.rotation.is_valid() { result } else { Err(AuthError::Invalid) }
     }
 }
 
@@ -525,7 +556,7 @@ mod tests {
     async fn token_rotation_ends_every_session() {
         let token = |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
         let (sender, tokens) = tokio::sync::watch::channel(token("wolfden-1"));
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { false }));
+        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
         let network = Authenticator::on_network(tokens.clone(), ([10, 0, 0, 1], 7820).into(), Arc::clone(&reject_all));
         let loopback = Authenticator::new(tokens, 7820, reject_all);
         let link = network.create_link("https://10.0.0.1:7820");
@@ -536,11 +567,11 @@ mod tests {
         sender.send_replace(token("wolfden-2"));
         assert!(!remote.is_valid().await, "a remote session ends: the client may have been evicted");
         assert!(!local.is_valid().await, "so does a local one: another user may have had the token");
-        assert_eq!(local.while_valid(async { "done" }).await, None);
+        assert_eq!(local.while_valid(async { "done" }).await, Err(AuthError::Invalid));
         for auth in [&network, &loopback] {
             assert!(
-                auth.authenticate_token("wolfden-1").await.is_none()
-                    && auth.authenticate_token("wolfden-2").await.is_some()
+                auth.authenticate_token("wolfden-1").await.is_err()
+                    && auth.authenticate_token("wolfden-2").await.is_ok()
             );
         }
         let response = network.redeem_link(code, &HeaderMap::new(), &PeerSocket::default()).await;
@@ -551,22 +582,28 @@ mod tests {
     async fn reader_gets_no_answer_to_a_request_from_before_the_revocation() {
         let is_registered = Arc::new(AtomicBool::new(true));
         let registered = Arc::clone(&is_registered);
-        let check: ReadOnlyTokenCheck =
-            Arc::new(move |_| Box::pin(std::future::ready(registered.load(Ordering::SeqCst))));
+        let check: ReadOnlyTokenCheck = Arc::new(move |_| {
+            let verdict = if registered.load(Ordering::SeqCst) { Ok(()) } else { Err(AuthError::Invalid) };
+            Box::pin(std::future::ready(verdict))
+        });
         let auth = Authenticator::new(crate::fake_cluster::token().into_watch(), 7820, check);
         let reader = auth.authenticate_token("wolfden-guest").await.expect("authenticated");
-        assert_eq!(reader.while_valid(async { "state" }).await, Some("state"));
+        assert_eq!(reader.while_valid(async { "state" }).await, Ok("state"));
         let revoked_meanwhile = async { is_registered.store(false, Ordering::SeqCst) };
-        assert_eq!(reader.while_valid(revoked_meanwhile).await, None);
+        assert_eq!(reader.while_valid(revoked_meanwhile).await, Err(AuthError::Invalid));
         tokio::time::pause();
-        assert_eq!(reader.while_valid(std::future::pending::<()>()).await, None, "an idle connection ends too");
+        assert_eq!(
+            reader.while_valid(std::future::pending::<()>()).await,
+            Err(AuthError::Invalid),
+            "an idle connection ends too"
+        );
     }
 
     #[tokio::test]
     async fn link_that_is_made_during_a_rotation_belongs_to_the_old_token() {
         let token = |text: &str| Token { text: text.into(), file: "f".into(), secret: Secret::generate() };
         let (sender, tokens) = tokio::sync::watch::channel(token("wolfden-1"));
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { false }));
+        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
         let auth = Authenticator::on_network(tokens, ([10, 0, 0, 1], 7820).into(), reject_all);
         let owner = auth.authenticate_token("wolfden-1").await.expect("the cluster token");
         let request = async {
@@ -582,7 +619,7 @@ mod tests {
     #[test]
     fn host_header_must_name_this_server() {
         let token = Token { text: "wolfden-1".into(), file: "f".into(), secret: Secret::generate() }.into_watch();
-        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { false }));
+        let reject_all: ReadOnlyTokenCheck = Arc::new(|_| Box::pin(async { Err(AuthError::Invalid) }));
         let network = Authenticator::on_network(token.clone(), ([10, 0, 0, 1], 7820).into(), Arc::clone(&reject_all));
         let loopback = Authenticator::new(token, 7820, reject_all);
         let check = |auth: &Authenticator, host: &str, is_served: bool| {

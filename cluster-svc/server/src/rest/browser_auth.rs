@@ -22,7 +22,7 @@ use axum::{Json, http::HeaderValue};
 use cluster_client::token::{hmac_hex, secrets_equal};
 use cluster_view::DashboardLink;
 
-use super::auth::{Authenticator, Principal, header_str, token_digest};
+use super::auth::{AuthError, Authenticator, Principal, header_str, token_digest, unverified_response};
 use super::dashboard::html_page;
 use super::exposure::PublicUrl;
 use crate::http::PeerSocket;
@@ -175,10 +175,14 @@ impl Authenticator {
                 &format!("/#key={}", self.csrf_token(&token)),
             );
         }
-        if let Some(Principal::Reader(_)) = self.authenticate_token(code).await {
-            return self.login_response(&self.cookie(&token, &user_name(peer), &token_digest(code)), "/");
+        match self.authenticate_token(code).await {
+            Ok(Principal::Reader(_)) => {
+                return self.login_response(&self.cookie(&token, &user_name(peer), &token_digest(code)), "/");
+            }
+            Err(AuthError::Unverified) => return unverified_response(),
+            Ok(Principal::Owner(_) | Principal::Page(_)) | Err(AuthError::Invalid) => {}
         }
-        if self.authenticate_cookie(headers, peer).await.is_some() {
+        if self.authenticate_cookie(headers, peer).await.is_ok() {
             return html_response(StatusCode::OK, Some("/"), "");
         }
         let text = format!("<h1>This link was used before</h1><p>A link works only once.</p>{LOGIN_HINT}");
@@ -197,22 +201,29 @@ impl Authenticator {
     }
 
     /// Authenticates a request by its dashboard cookie and CSRF token.
-    pub(super) async fn authenticate_cookie(&self, headers: &HeaderMap, peer: &PeerSocket) -> Option<Principal> {
+    pub(super) async fn authenticate_cookie(
+        &self,
+        headers: &HeaderMap,
+        peer: &PeerSocket,
+    ) -> Result<Principal, AuthError> {
         let name = self.cookie_name();
         let cookie_headers = headers.get_all(COOKIE).iter().filter_map(|line| line.to_str().ok());
         let mut cookies =
             cookie_headers.flat_map(|line| line.split(';')).filter_map(|cookie| cookie.trim().split_once('='));
-        let (_, cookie) = cookies.find(|(cookie_name, _)| *cookie_name == name)?;
+        let (_, cookie) = cookies.find(|(cookie_name, _)| *cookie_name == name).ok_or(AuthError::Invalid)?;
         let token = self.token();
-        let (user, role) = cookie.rsplit_once('.')?.0.split_once('.')?;
+        let (user, role) =
+            cookie.rsplit_once('.').and_then(|(signed, _)| signed.split_once('.')).ok_or(AuthError::Invalid)?;
         if !secrets_equal(cookie, &self.cookie(&token, user, role)) || user != user_name(peer) {
-            return None;
+            return Err(AuthError::Invalid);
         }
         if role != OWNER {
             return self.open_read_only_session(role.to_owned()).await;
         }
         let has_key = header_str(headers, KEY_HEADER).is_some_and(|key| secrets_equal(key, &self.csrf_token(&token)));
-        self.open_session(&token).map(if has_key { Principal::Owner } else { Principal::Page })
+        self.open_session(&token)
+            .map(if has_key { Principal::Owner } else { Principal::Page })
+            .ok_or(AuthError::Invalid)
     }
 
     /// Cookies are not scoped by port, so the name includes it.

@@ -143,8 +143,8 @@ fn page_becomes_read_only_after_a_server_restart() {
         let mut headers = HeaderMap::new();
         headers.insert("cookie", cookie);
         headers.insert("x-wolfden-key", key.parse().expect("digits"));
-        assert!(matches!(first.authenticate_cookie(&headers, &PeerSocket::default()).await, Some(Principal::Owner(_))));
-        assert!(matches!(second.authenticate_cookie(&headers, &PeerSocket::default()).await, Some(Principal::Page(_))));
+        assert!(matches!(first.authenticate_cookie(&headers, &PeerSocket::default()).await, Ok(Principal::Owner(_))));
+        assert!(matches!(second.authenticate_cookie(&headers, &PeerSocket::default()).await, Ok(Principal::Page(_))));
     });
 }
 
