@@ -189,7 +189,7 @@ fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     let host = lab.get("/quorum")["Witness"]["HostNode"].as_str().expect("the witness has a host").to_owned();
     let other = ["n1", "n2", "n3"].into_iter().find(|name| *name != host).expect("one of three nodes is not the host");
     shell.run_ok(&["lab", "cut", "storage", "of", other]);
-    shell.run_ok(&["lab", "show"]).assert_contains(&[&format!("Cut off from the quorum device: {other}.")]);
+    shell.run_ok(&["lab", "show"]).assert_contains(&[&format!("Cut off from the storage: {other}.")]);
     shell.run_ok(&["lab", "restore", "storage", "of", other]);
     assert_eq!(lab.get("/quorum")["Witness"]["HostNode"], host);
     // `node start` accepts the options of the PowerShell cmdlet.

@@ -13,6 +13,7 @@ mod disasters;
 mod disks;
 mod documentation;
 mod export_apply_import;
+mod fault_parity;
 mod forecasts;
 mod group_dependencies;
 mod growing_lab;

@@ -155,6 +155,11 @@ const CASES: Case[] = [
     requests: ['PUT /lab/storage {"Node":"n1","Cut":false}'],
   },
   {
+    action: actions.restoreWitness('Disk 1'),
+    command: 'cluster lab restore witness',
+    requests: ['PUT /lab/storage {"Device":"Disk 1","Cut":false}'],
+  },
+  {
     action: actions.setQuorum('NodeMajority'),
     command: 'cluster quorum set --node-majority',
     requests: ['PUT /quorum?wait=10 {"QuorumType":"NodeMajority"}'],

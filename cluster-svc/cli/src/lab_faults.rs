@@ -3,10 +3,12 @@
 use anyhow::Result;
 use cluster_client::rest::{self, Call, Client, NodeAction};
 use cluster_engine::NetworkLayout;
-use cluster_sim::fault::{Fault, ServiceFault, SiteFault};
+use cluster_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
+use cluster_sim::scenario::SimError;
 use cluster_view::lab::{
     CableChange, KillRequest, LabView, LinkChange, PartitionRequest, SiteAction, StartSwitches, StorageChange,
 };
+use cluster_view::states::ResourceState;
 use futures_util::future::join_all;
 
 use crate::error::usage_error;
@@ -22,6 +24,14 @@ pub(crate) async fn inject(
     fault: &Fault,
     wait_s: Option<u32>,
 ) -> Result<Vec<Result<LabView, rest::Error>>> {
+    let fault = &match fault {
+        Fault::Witness { cut } => {
+            let witness = client.quorum().await?.quorum_resource;
+            let device = witness.ok_or_else(|| usage_error(SimError::NoWitness.to_string()))?;
+            Fault::Device { device, fault: DeviceFault::Broken(*cut) }
+        }
+        other => other.clone(),
+    };
     let Some(calls) = calls(client, lab, fault) else {
         return Err(usage_error(format!("a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`")));
     };
@@ -43,14 +53,10 @@ pub(crate) async fn inject(
 fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabView>>> {
     let all: Vec<String> = lab.nodes.iter().map(|node| node.name.clone()).collect();
     let partition = |sides| client.lab_partition(&PartitionRequest { sides });
-    let storage = |nodes: &[String], cut: bool| -> Vec<_> {
-        nodes.iter().map(|node| client.lab_set_storage_path(&StorageChange { node: node.clone(), cut })).collect()
-    };
+    let storage = |node, device, cut| client.lab_set_storage_path(&StorageChange { node, device, cut });
     Some(match fault.clone() {
         Fault::Service { kind: ServiceFault::Kill, nodes } => vec![client.lab_kill(&KillRequest { nodes })],
-        Fault::Service { kind, nodes } => {
-            nodes.iter().map(|node| node_call(client, kind, node)).collect::<Option<_>>()?
-        }
+        Fault::Service { kind, nodes } => nodes.iter().map(|node| node_call(client, kind, node)).collect(),
         Fault::Link { a, b, one_way, cut } => {
             vec![client.lab_set_link(&LinkChange { from: a, to: b, cut, both_ways: !one_way, network: None })]
         }
@@ -86,16 +92,16 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
         }
         Fault::RepairLinks => vec![partition(vec![all])],
         Fault::Partition { sides } => vec![partition(sides)],
-        Fault::Storage { nodes, cut } => storage(&nodes, cut),
-        Fault::Witness { cut } => storage(&all, cut),
-        Fault::Heal => [partition(vec![all.clone()])].into_iter().chain(storage(&all, false)).collect(),
+        Fault::Storage { nodes, cut } => nodes.into_iter().map(|node| storage(Some(node), None, cut)).collect(),
+        Fault::Device { device, fault: DeviceFault::Broken(cut) } => vec![storage(None, Some(device), cut)],
+        Fault::Heal => vec![client.lab_heal()],
         _ => return None,
     })
 }
 
-fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Option<Call<LabView>> {
+fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Call<LabView> {
     let start = |switches| client.lab_start_node(node, switches);
-    Some(match kind {
+    match kind {
         ServiceFault::Kill => client.lab_node_action(node, NodeAction::Kill),
         ServiceFault::Freeze => client.lab_node_action(node, NodeAction::Freeze),
         ServiceFault::Thaw => client.lab_node_action(node, NodeAction::Thaw),
@@ -103,6 +109,17 @@ fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Option<Call<Lab
         ServiceFault::Start => start(StartSwitches::default()),
         ServiceFault::ForceQuorum => start(StartSwitches { force_quorum: true, ..StartSwitches::default() }),
         ServiceFault::PreventQuorum => start(StartSwitches { prevent_quorum: true, ..StartSwitches::default() }),
-        ServiceFault::KillService | ServiceFault::FreezeService => return None,
+        ServiceFault::KillService => client.lab_service_action(node, NodeAction::Kill),
+        ServiceFault::FreezeService => client.lab_service_action(node, NodeAction::Freeze),
+    }
+}
+
+/// What is still failed after [`Fault::Heal`].
+pub(crate) async fn find_unhealed(client: &Client) -> Result<Unhealed> {
+    let failed = client.resources().await?.into_iter().filter(|resource| resource.state == ResourceState::Failed);
+    let quarantined = client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
+    Ok(Unhealed {
+        failed_resources: failed.map(|resource| resource.name).collect(),
+        quarantined_nodes: quarantined.map(|node| node.name).collect(),
     })
 }

@@ -12,13 +12,17 @@ use axum::response::{IntoResponse, Response};
 use cluster_server::rest::handlers::history::records_path;
 use cluster_server::rest::history_collector::RecordSource;
 use cluster_view::history::{Cuts, Fact, NodeRecords, Process, RecordCursor};
+use wolfden_os::process_info;
 
 use super::lab_state::LabState;
+use super::node_process::ServiceProcess;
 
 /// How often the records are fetched while nobody asks, so that few are lost when a node crashes.
 const BACKGROUND_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a fault waits for the node's last records. Faults that are injected together must stay together.
 const LAST_RECORDS_TIMEOUT: Duration = Duration::from_millis(150);
+/// How often the monitors of a frozen service are checked. A new owner starts at least 100 ms after their death.
+const FENCING_INTERVAL: Duration = Duration::from_millis(20);
 /// How often a node that is stopping is asked.
 const STOPPING_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -61,6 +65,16 @@ pub(super) async fn collect_until_exit(lab: Arc<LabState>, node: String, process
     while lab.state().members.get(&node).is_some_and(|member| member.process_id() == Some(process_id)) {
         lab.collect_last_records(&node).await;
         tokio::time::sleep(STOPPING_INTERVAL).await;
+    }
+}
+
+/// Records when the resources of a frozen service stop, which that service cannot: when the watchdog kills its `monitors`.
+pub(super) async fn record_fencing(lab: Arc<LabState>, node: String, monitors: Vec<i32>) {
+    while lab.state().members.get(&node).is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_))) {
+        if !monitors.iter().copied().all(process_info::is_running) {
+            return lab.record_process(&node, Process::Frozen);
+        }
+        tokio::time::sleep(FENCING_INTERVAL).await;
     }
 }
 

@@ -84,6 +84,8 @@ pub(super) struct MutableState {
     /// Links that are cut on one network only: network, from, to.
     pub(super) network_cuts: BTreeSet<(u8, String, String)>,
     pub(super) sites: super::sites::Sites,
+    /// The devices that no node can reach.
+    pub(super) cut_devices: Vec<super::storage_faults::Device>,
     /// What the history was last told to be cut.
     pub(super) recorded_cuts: Cuts,
     events: VecDeque<(u64, Arc<NoticeView>)>,
@@ -113,6 +115,25 @@ impl MutableState {
         let id = node.ready.as_ref()?.id;
         let has_id = |other: &LabNode| !other.is_evicted && other.ready.as_ref().is_some_and(|ready| ready.id == id);
         (!node.is_evicted || !self.members.values().any(has_id)).then_some(id)
+    }
+
+    /// Restores one direction of a link on all networks.
+    pub(super) fn restore_link(&mut self, link: &(String, String)) {
+        self.cuts.remove(link);
+        self.network_cuts.retain(|(_, from, to)| (from, to) != (&link.0, &link.1));
+    }
+
+    /// See [`LabView::limitations`].
+    fn limitations(&self) -> Vec<String> {
+        let unplugged = self.members.iter().filter(|(_, member)| !member.unplugged.is_empty());
+        let of_cables = unplugged.map(|(name, _)| {
+            format!("In a lab, clients on this computer can still reach the roles on {name} until those roles stop.")
+        });
+        let custom = self.cut_devices.iter().filter(|device| device.is_custom);
+        let of_devices = custom.map(|device| {
+            format!("In a lab, the library of {} can still reach any storage that it opens by itself.", device.name)
+        });
+        of_cables.chain(of_devices).collect()
     }
 
     /// What is kept of all nodes.
@@ -341,6 +362,8 @@ impl LabState {
             links: links.collect(),
             sites,
             site_links,
+            cut_devices: state.cut_devices.iter().map(|device| device.name.clone()).collect(),
+            limitations: state.limitations(),
             timed_out: false,
         }
     }

@@ -188,7 +188,7 @@ impl LabState {
             state.network_cuts.retain(|(_, from, to)| from != name && to != name);
             if let Some(member) = state.members.get_mut(name) {
                 member.unplugged.clear();
-                member.is_share_lost = false;
+                member.lost_share = None;
             }
         }
         self.set_storage(name, false)

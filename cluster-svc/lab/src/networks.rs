@@ -12,7 +12,6 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use clusres::storage::device::StoragePath;
 use cluster_api::Refusal;
 use cluster_api::codes::win32;
 use cluster_engine::quorum::Model;
@@ -30,6 +29,7 @@ use super::node_list::{self, NodeRecord};
 use super::node_process::LabNode;
 use super::options::LabOptions;
 use super::routes::to_response;
+use super::storage_faults::Device;
 
 /// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer knows its addresses.
 pub(super) const LAYOUT_FILE: &str = "subnets.json";
@@ -196,10 +196,10 @@ impl LabState {
             }
         }
         // A file share is reached through the network, a disk is not.
-        let is_share_lost = unplugged.len() == own.len() && self.has_share_witness().await;
-        self.set_share_lost(name, is_share_lost)?;
+        let lost_share = if unplugged.len() == own.len() { self.share_witness().await } else { None };
         if let Some(member) = self.state().members.get_mut(name) {
             member.unplugged = unplugged;
+            member.lost_share = lost_share;
             member.has_current_links = false;
         }
         let cables = match network {
@@ -207,36 +207,26 @@ impl LabState {
             None => format!("{name}'s cables are"),
         };
         self.emit_info(format!("{cables} {}", if cut { "unplugged" } else { "plugged in" }), Some(name));
+        self.write_storage_links()?;
         self.push_links().await;
         Ok(())
     }
 
     /// Plugs in every cable. The nodes learn of it with their links.
     pub(super) fn plug_all_cables(&self) -> Result<(), Refusal> {
-        self.state().members.values_mut().for_each(|member| member.unplugged.clear());
-        self.names().iter().try_for_each(|name| self.set_share_lost(name, false))
+        for member in self.state().members.values_mut() {
+            member.unplugged.clear();
+            member.lost_share = None;
+        }
+        self.write_storage_links()
     }
 
-    async fn has_share_witness(&self) -> bool {
-        self.rest.quorum().await.is_ok_and(|quorum| quorum.quorum_type == Model::NodeAndFileShareMajority.name())
-    }
-
-    /// Cuts a node's storage path because it has lost the share with its cables, or restores a path that was cut so.
-    fn set_share_lost(&self, name: &str, is_lost: bool) -> Result<(), Refusal> {
-        // A path that the user has cut must stay cut when the cables are plugged in again.
-        let is_cut =
-            self.state().members.get(name).is_some_and(|member| StoragePath::for_node(&member.run_dir()).is_cut());
-        if is_lost && is_cut {
-            return Ok(());
+    async fn share_witness(&self) -> Option<Device> {
+        let quorum = self.rest.quorum().await.ok()?;
+        if quorum.quorum_type != Model::NodeAndFileShareMajority.name() {
+            return None;
         }
-        let was_lost = self.state().members.get(name).is_some_and(|member| member.is_share_lost);
-        if was_lost != is_lost {
-            self.set_storage(name, is_lost)?;
-            if let Some(member) = self.state().members.get_mut(name) {
-                member.is_share_lost = is_lost;
-            }
-        }
-        Ok(())
+        self.find_device(&quorum.quorum_resource?).await.ok()
     }
 }
 

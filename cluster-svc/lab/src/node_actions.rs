@@ -9,6 +9,7 @@ use cluster_api::codes::win32;
 use cluster_api::{Level, Refusal};
 use cluster_engine::ProcessState;
 use cluster_node::arbitration_record::ArbitrationEvent;
+use cluster_node::lifecycle::process_files;
 use cluster_view::history::Process;
 use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
@@ -18,11 +19,13 @@ use wolfden_os::process_info;
 use wolfden_os::process_set::ProcessSet;
 
 use super::lab_state::LabState;
-use super::node_process::{self, LabNode, ServiceProcess, to_pid};
+use super::node_process::{self, LabNode, ServiceProcess};
 use super::{history, print_line, status_poll};
 
 /// How often it is checked whether processes have exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How long a node that is to be started may take to finish stopping.
+const STOP_TIMEOUT: Duration = Duration::from_secs(45);
 /// How many times processes are looked for and signalled again: new ones may appear meanwhile.
 const MAX_KILL_ROUNDS: usize = 100;
 /// While the cluster stops, its resources are queried once per this many polls: once a second.
@@ -121,6 +124,41 @@ impl LabState {
         Ok(())
     }
 
+    /// Kills only the Cluster service. As in the simulator, it stays down until it is started.
+    pub(super) async fn kill_service(&self, name: &str) -> Result<(), Refusal> {
+        self.collect_last_records(name).await;
+        self.require_state(name, "running or frozen", |member| member.process != ServiceProcess::Stopped)?;
+        if let Some(member) = self.state().members.get_mut(name) {
+            member.is_down_on_purpose = true;
+            member.is_killed = true;
+            self.record_process(name, Process::Killed);
+            member.signal_service(Signal::KILL);
+        }
+        let text = format!("the Cluster service on {name} was killed");
+        self.emit_process_change(Level::Information, text, name, ProcessState::Ended);
+        self.wait_until_stopped(&[name.to_owned()]).await;
+        Ok(())
+    }
+
+    /// Suspends only the Cluster service. Its resources run until its lease ends.
+    pub(super) async fn freeze_service(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
+        self.collect_last_records(name).await;
+        self.require_state(name, "running", |member| matches!(member.process, ServiceProcess::Running(_)))?;
+        self.record_process(name, Process::ServiceFrozen);
+        self.record_for_observer(name, ArbitrationEvent::Frozen(true));
+        if let Some(member) = self.state().members.get_mut(name)
+            && let Some(id) = member.process_id()
+        {
+            member.process = ServiceProcess::Frozen(id);
+            member.signal_service(Signal::STOP);
+            let monitors = process_files::resource_processes(&member.run_dir()).roots;
+            tokio::spawn(history::record_fencing(Arc::clone(self), name.to_owned(), monitors));
+        }
+        let text = format!("the Cluster service on {name} was frozen");
+        self.emit_process_change(Level::Information, text, name, ProcessState::Frozen);
+        Ok(())
+    }
+
     /// `POST /lab/nodes/{n}/stop`: in an orderly way.
     pub(super) async fn stop_node(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
         let is_running =
@@ -196,10 +234,7 @@ impl LabState {
         let mut state = self.state();
         let Some(member) = state.members.get_mut(name) else { return };
         member.is_down_on_purpose = true;
-        if let Some(pid) = member.process_id().and_then(to_pid) {
-            // It may have exited already.
-            let _ = rustix::process::kill_process(pid, Signal::TERM);
-        }
+        member.signal_service(Signal::TERM);
     }
 
     /// Does another node run?
@@ -208,8 +243,27 @@ impl LabState {
         state.members.iter().any(|(other, member)| other != name && member.api().is_some())
     }
 
-    /// `POST /lab/start`: starts every node that is stopped and not evicted, all at the same time.
-    pub(super) async fn start_stopped(self: &Arc<LabState>) -> Result<(), Refusal> {
+    /// `POST /lab/start`: starts every member that is stopped. One that is still stopping is waited for, and then started.
+    pub(super) async fn start_members(self: &Arc<LabState>) -> Result<(), Refusal> {
+        // A node that is stopping may need the others to take its roles, so those start first.
+        let has_stopping_nodes = !self.stopping_nodes().is_empty();
+        self.start_stopped().await?;
+        if !has_stopping_nodes {
+            return Ok(());
+        }
+
+        // A node that takes longer is reported below.
+        let _ = tokio::time::timeout(STOP_TIMEOUT, self.wait_until_stopped(&self.stopping_nodes())).await;
+        let still_stopping = self.stopping_nodes();
+        self.start_stopped().await?;
+        let Some(name) = still_stopping.first() else { return Ok(()) };
+        let text =
+            format!("{name} is still stopping; repeat this command later, or run `cluster lab kill {name}` first");
+        Err(invalid_state(name, text))
+    }
+
+    /// Starts every node that is stopped and not evicted, all at the same time.
+    async fn start_stopped(self: &Arc<LabState>) -> Result<(), Refusal> {
         let is_stopped = |member: &LabNode| member.process == ServiceProcess::Stopped && !member.is_evicted;
         self.refresh_evictions().await;
         let stopped: Vec<String> = {
@@ -298,6 +352,15 @@ impl LabState {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         processes.control_groups.iter().for_each(|group| cgroup::remove(group));
+    }
+
+    /// The members that were asked to stop, and whose service still runs.
+    fn stopping_nodes(&self) -> Vec<String> {
+        let is_stopping = |node: &LabNode| {
+            let Some(service) = node.process_id() else { return false };
+            !node.is_evicted && (node.is_down_on_purpose || node.stopping_service == Some(service))
+        };
+        self.state().members.iter().filter(|(_, node)| is_stopping(node)).map(|(name, _)| name.clone()).collect()
     }
 
     /// Waits until these nodes have no service, so that they can be started.

@@ -22,7 +22,7 @@ use cluster_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
 use cluster_view::history::Process;
 use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
-use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::oneshot;
@@ -38,6 +38,7 @@ use super::node_list::NodeRecord;
 use super::options::{DEFAULT_CLUSTER_NAME, Rebuild};
 use super::print_line;
 use super::status_poll::Health;
+use super::storage_faults::Device;
 
 /// How long a service may take until it is ready; joining may wait for a quorum.
 pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(75);
@@ -61,10 +62,14 @@ pub(super) struct LabNode {
     pub(super) is_down_on_purpose: bool,
     /// The lab has killed its present or last service.
     pub(super) is_killed: bool,
+    /// The process id of the last service that a client has asked the cluster to stop.
+    pub(super) stopping_service: Option<u32>,
     /// The networks on which its cable is pulled.
     pub(super) unplugged: BTreeSet<u8>,
-    /// Its storage path is cut because the witness is a file share and all of its cables are pulled.
-    pub(super) is_share_lost: bool,
+    /// The witness, if that is reached through the network and all of the node's cables are pulled.
+    pub(super) lost_share: Option<Device>,
+    /// What the observer of arbitrations was last told about the node's path to the witness.
+    pub(super) is_witness_cut: bool,
     /// The node knows which of its links are cut, and which cables pulled.
     pub(super) has_current_links: bool,
     /// The peer addresses last sent to the node.
@@ -101,8 +106,10 @@ impl LabNode {
             restarts: 0,
             is_down_on_purpose: false,
             is_killed: false,
+            stopping_service: None,
             unplugged: BTreeSet::new(),
-            is_share_lost: false,
+            lost_share: None,
+            is_witness_cut: false,
             has_current_links: true,
             sent_addresses: BTreeMap::new(),
             failure: None,
@@ -156,6 +163,14 @@ impl LabNode {
     pub(super) fn freeze(&self) {
         let recorded = process_files::service_and_watchdog(&self.run_dir());
         self.processes().stop_if(|pid| !recorded.contains(&NodeProcess::Watchdog(pid)));
+    }
+
+    /// Signals the service alone.
+    pub(super) fn signal_service(&self, signal: Signal) {
+        if let Some(pid) = self.process_id().and_then(to_pid) {
+            // It may have exited already.
+            let _ = kill_process(pid, signal);
+        }
     }
 
     /// Signals the service, and the processes that are in its group.
@@ -328,7 +343,10 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     }
     let options = service_args(lab, &state, name);
     let has_network_cuts = !state.network_cuts.is_empty();
-    let sites = state.sites.clone();
+    let has_site_links = state.sites.links().next().is_some();
+    state
+        .write_storage_link(name)
+        .map_err(|error| NodeFailure::Io { path: lab.directory.join(name), error: Arc::new(error) })?;
     let member = state.members.get_mut(name).ok_or(NodeFailure::UnknownNode)?;
     if member.process != ServiceProcess::Stopped {
         return Err(NodeFailure::AlreadyRunning);
@@ -337,7 +355,6 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     let io_error = |error| NodeFailure::Io { path: folder.clone(), error: Arc::new(error) };
     private_files::create_dir(&member.dir).and_then(|()| private_files::create_dir(&folder)).map_err(io_error)?;
     panic_record::clear(&member.dir).map_err(io_error)?;
-    super::sites::write_storage_link(&sites, &name.to_owned(), member).map_err(io_error)?;
     let error_file = private_files::open_options()
         .write(true)
         .create(true)
@@ -368,7 +385,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         lab.record_process(name, Process::Running);
     }
     // Its options name only the links that are cut on all networks.
-    member.has_current_links = !has_network_cuts && member.unplugged.is_empty() && sites.links().next().is_none();
+    member.has_current_links = !has_network_cuts && member.unplugged.is_empty() && !has_site_links;
     member.sent_addresses.clear();
     member.switches = StartSwitches::default();
     Ok(child)

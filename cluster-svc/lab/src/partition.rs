@@ -62,7 +62,9 @@ fn resolve_sides(
 
 impl LabState {
     async fn apply_partition(&self, sides: &[Vec<String>]) -> Result<(), Refusal> {
-        self.plug_all_cables()?;
+        if sides.len() <= 1 {
+            self.plug_all_cables()?;
+        }
         let side_of = |name: &String| sides.iter().position(|side| side.contains(name));
         {
             let mut state = self.state();

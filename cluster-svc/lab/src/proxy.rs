@@ -233,6 +233,9 @@ pub(super) async fn stop(State(lab): State<Arc<LabState>>, wait: Wait, mut reque
     let names = accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
     // A node that has joined by hand is not the lab's.
     if names.iter().all(|name| lab.names().contains(name)) {
+        for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
+            member.stopping_service = member.api().and(member.process_id());
+        }
         match wait.until(lab.wait_until_stopped(&names)).await {
             // The node as it was before would mislead.
             Some(true) => accepted = Accepted { pending: false, note: None, node: None, ..accepted },

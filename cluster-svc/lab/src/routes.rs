@@ -23,7 +23,7 @@ use cluster_server::rest::lab_routes::LabRoute;
 use cluster_server::rest::{
     Authenticator, MAX_IMPORT_BYTES, QueryParams, WaitQuery, create_link, page_router, parse_json_body,
 };
-use cluster_view::lab::{EndRequest, KillRequest, LabView, LinkChange, NewNode, StartSwitches};
+use cluster_view::lab::{EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode, StartSwitches};
 use cluster_view::request::PREFIX;
 use serde::de::DeserializeOwned;
 
@@ -192,13 +192,23 @@ async fn stop_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, w
     wait.respond(&lab, result, lab.wait_until_stopped(&names)).await
 }
 
-async fn kill_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>) -> Response {
-    let result = lab.kill_nodes(&[lab.resolve_name(&name)]).await;
+async fn kill_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, body: Bytes) -> Response {
+    let name = lab.resolve_name(&name);
+    let result = match parse_optional(&body, "{ ServiceOnly? }") {
+        Ok(FaultScope { service_only: true }) => lab.kill_service(&name).await,
+        Ok(FaultScope { service_only: false }) => lab.kill_nodes(&[name]).await,
+        Err(refusal) => Err(refusal),
+    };
     to_response(&lab, result)
 }
 
-async fn freeze_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>) -> Response {
-    let result = lab.freeze_node(&lab.resolve_name(&name)).await;
+async fn freeze_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>, body: Bytes) -> Response {
+    let name = lab.resolve_name(&name);
+    let result = match parse_optional(&body, "{ ServiceOnly? }") {
+        Ok(FaultScope { service_only: true }) => lab.freeze_service(&name).await,
+        Ok(FaultScope { service_only: false }) => lab.freeze_node(&name).await,
+        Err(refusal) => Err(refusal),
+    };
     to_response(&lab, result)
 }
 
@@ -257,12 +267,12 @@ async fn set_link(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
 }
 
 async fn heal(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {
-    let result = lab.heal().await;
+    let result = run_to_end(Arc::clone(&lab).heal()).await;
     wait.respond(&lab, result, lab.wait_until_up(&lab.member_names())).await
 }
 
 async fn start_all(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {
-    let result = lab.start_stopped().await;
+    let result = lab.start_members().await;
     wait.respond(&lab, result, lab.wait_until_up(&lab.member_names())).await
 }
 
@@ -310,10 +320,7 @@ impl LabState {
             for direction in directions {
                 match (change.network, change.cut) {
                     (None, true) => drop(state.cuts.insert(direction)),
-                    (None, false) => {
-                        state.network_cuts.retain(|(_, from, to)| (from, to) != (&direction.0, &direction.1));
-                        state.cuts.remove(&direction);
-                    }
+                    (None, false) => state.restore_link(&direction),
                     (Some(network), true) => drop(state.network_cuts.insert((network, direction.0, direction.1))),
                     (Some(network), false) => drop(state.network_cuts.remove(&(network, direction.0, direction.1))),
                 }
@@ -337,11 +344,12 @@ impl LabState {
     }
 
     /// Restores all links, cables and storage paths, and thaws or starts all nodes.
-    async fn heal(self: &Arc<LabState>) -> Result<(), Refusal> {
+    async fn heal(self: Arc<LabState>) -> Result<(), Refusal> {
         self.plug_all_cables()?;
         let frozen: Vec<String> = {
             let mut state = self.state();
             state.cuts.clear();
+            state.cut_devices.clear();
             state.network_cuts.clear();
             state.sites.repair_links();
             state.members.values_mut().for_each(|member| member.has_current_links = false);
@@ -363,6 +371,6 @@ impl LabState {
         for name in frozen {
             self.thaw_node(&name).await?;
         }
-        self.start_stopped().await
+        self.start_members().await
     }
 }

@@ -8,22 +8,19 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
-use clusres::storage::device::StoragePath;
 use cluster_api::codes::win32;
 use cluster_api::rpc::Kind;
 use cluster_api::{Refusal, names};
 use cluster_engine::Topology;
 use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
-use cluster_node::arbitration_record::{self, ArbitrationEvent};
 use cluster_server::rest::error::ApiError;
 use cluster_server::rest::parse_json_body;
 use cluster_view::lab::{SiteAction, SiteLinkView, SiteView};
 use cluster_view::request::ObjectPatch;
 use futures_util::future::join_all;
-use wolfden_os::private_files;
 
 use super::lab_state::LabState;
-use super::node_process::{LabNode, ServiceProcess};
+use super::node_process::ServiceProcess;
 use super::options::MAX_NODES;
 use super::routes::to_response;
 
@@ -55,21 +52,6 @@ pub(super) fn views(sites: &Sites) -> (Vec<SiteView>, Vec<SiteLinkView>) {
     };
     let links = sites.links().map(|(from, to, quality)| SiteLinkView { from: from.into(), to: to.into(), quality });
     (sites.sites().iter().map(site).collect(), links.collect())
-}
-
-/// Tells a node's processes what lies between them and the storage.
-pub(super) fn write_storage_link(sites: &Sites, name: &String, member: &LabNode) -> std::io::Result<()> {
-    let (run_dir, link) = (member.run_dir(), sites.path_to_device(name, &()));
-    if link.is_none_or(|link| !link.is_ideal()) {
-        private_files::create_dir(&run_dir)?;
-    }
-    let storage = StoragePath::for_node(&run_dir);
-    let was_broken = storage.is_broken();
-    storage.set_link(link)?;
-    if storage.is_broken() == was_broken {
-        return Ok(());
-    }
-    arbitration_record::append(&member.dir.with_file_name("shared"), name, ArbitrationEvent::StorageCut(!was_broken))
 }
 
 impl LabState {
@@ -151,7 +133,7 @@ impl LabState {
                 if cut {
                     state.cuts.insert(link);
                 } else {
-                    state.cuts.remove(&link);
+                    state.restore_link(&link);
                 }
             }
         }
@@ -166,17 +148,6 @@ impl LabState {
         for site in state.sites.sites().to_vec() {
             state.sites.set_down(&site, false);
         }
-    }
-
-    /// Brings every node's path to storage in line with the sites.
-    pub(super) fn write_storage_links(&self) -> Result<(), Refusal> {
-        let state = self.state();
-        state.members.iter().try_for_each(|(name, member)| {
-            write_storage_link(&state.sites, name, member).map_err(|error| {
-                let text = format!("{}: {error}; the storage path of {name} is unchanged", member.run_dir().display());
-                Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Node", name)
-            })
-        })
     }
 
     /// Makes a change of the sites known to clients and to the nodes.

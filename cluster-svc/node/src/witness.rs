@@ -82,15 +82,20 @@ impl WitnessConfig {
     }
 
     fn folder_device(&self, spec: &DeviceSpec) -> Result<Device, DeviceError> {
+        let storage = self.storage.to_device(&spec.resource.to_string());
         // Looking for the folder touches the device already.
-        self.storage.check().map_err(DeviceError::Unreachable)?;
+        storage.check().map_err(DeviceError::Unreachable)?;
         let folder = spec.folder(&self.shared_dir).map_err(DeviceError::Location)?;
-        Ok(Device::new(folder, self.storage.clone()))
+        Ok(Device::new(folder, storage))
     }
 
     fn cloud_device(&self, settings: &CloudSettings) -> Result<CloudDevice, DeviceError> {
         let account = settings.account(&self.cipher, &self.shared_dir)?;
-        Ok(CloudDevice { account, resource: settings.resource, storage: self.storage.clone() })
+        Ok(CloudDevice {
+            account,
+            resource: settings.resource,
+            storage: self.storage.to_device(&settings.resource.to_string()),
+        })
     }
 }
 

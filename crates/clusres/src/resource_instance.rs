@@ -6,6 +6,7 @@ use resapi::{Context, Result, providers};
 
 use crate::environment::{self, NodeEnvironment};
 use crate::network::claim_records::{self, NameRecord};
+use crate::storage::device::StoragePath;
 use crate::storage::mounts::MOUNT_DIR_VARIABLE;
 
 /// The state common to all built-in resources.
@@ -36,6 +37,11 @@ impl Instance {
     /// The base name of the resource's files: its id, which survives renaming, or its name if it has no id.
     pub(crate) fn file_key(&self) -> &str {
         if self.id.is_empty() { self.name() } else { &self.id }
+    }
+
+    /// The path from this node to the resource's device.
+    pub(crate) fn storage_path(&self) -> StoragePath {
+        self.env.storage_path().to_device(&self.id)
     }
 
     /// Whether these are this resource's id and the name of another node.

@@ -15,10 +15,20 @@ pub const MAX_RECORDS: usize = 256;
 pub const MAX_RECORD_BYTES: usize = 4_096;
 /// While this file is in a node's run directory, the node cannot reach any disk, share or other device.
 pub const CUT_FILE: &str = "storage.cut";
+/// Beside [`CUT_FILE`]: the single devices that the node cannot reach. Each has two lines: the id of its resource, and its
+/// [`folder_name`].
+pub const CUT_DEVICES_FILE: &str = "devices.cut";
 /// Beside [`CUT_FILE`]: the link to the site of the storage as text, or [`UNREACHABLE`]. Absent if the link is ideal.
 pub const LINK_FILE: &str = "storage.link";
 /// The text of [`LINK_FILE`] while that site is out of reach.
 pub const UNREACHABLE: &str = "unreachable";
+
+/// The name of the folder that holds the device of a custom resource. It is a digest, because a resource's name may hold any
+/// character and be longer than a file's.
+#[must_use]
+pub fn folder_name(resource_name: &str) -> String {
+    format!("{:08x}", crate::digest(crate::DIGEST_BASIS, crate::names::fold(resource_name).as_bytes()))
+}
 
 /// Who sends a request.
 #[derive(Clone, Debug, PartialEq, Eq)]

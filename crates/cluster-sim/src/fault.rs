@@ -3,6 +3,7 @@
 //! Scenarios, forecasts, validation, studies, storms and `cluster lab` all use [`Fault`]. Its `Display` writes the scenario
 //! line that is parsed back into it, and [`World::inject`](crate::World::inject) applies it to a simulated cluster.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use cluster_api::Millis;
@@ -54,7 +55,8 @@ pub enum Fault {
     Device { device: String, fault: DeviceFault },
     /// Something happens to a node's copy of the cluster database.
     Store { node: String, fault: StoreFault },
-    /// All links, storage paths and the witness are restored. Nothing is started.
+    /// All links, cables, storage paths, devices and stores are restored, and every node is started or thawed. What the
+    /// cluster has given up on stays as it is; see [`Unhealed`].
     Heal,
     /// From now on the local time of these nodes is UTC plus this much.
     TimeZone { utc_offset_minutes: i16, nodes: Vec<String> },
@@ -88,6 +90,27 @@ pub enum Fault {
         /// On these nodes; empty: on every node.
         nodes: Vec<String>,
     },
+}
+
+/// What is still failed after [`Fault::Heal`], by name.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Unhealed {
+    pub failed_resources: BTreeSet<String>,
+    pub quarantined_nodes: BTreeSet<String>,
+}
+
+impl Unhealed {
+    /// One line for each object, with the command that repairs it.
+    #[must_use]
+    pub fn sentences(&self) -> Vec<String> {
+        let resources = self.failed_resources.iter().map(|name| {
+            format!("{name} is still failed. To restart it now, run: cluster resource online {}", quote_name(name))
+        });
+        let nodes = self.quarantined_nodes.iter().map(|name| {
+            format!("{name} is still quarantined. To let it join, run: cluster node start {name} --clear-quarantine")
+        });
+        resources.chain(nodes).collect()
+    }
 }
 
 /// The part of a network that a fault affects.
@@ -265,8 +288,12 @@ impl Fault {
     pub fn repair(&self) -> Option<Fault> {
         let mut repair = self.clone();
         match &mut repair {
-            Fault::Service { kind: kind @ ServiceFault::Kill, .. } => *kind = ServiceFault::Start,
-            Fault::Service { kind: kind @ ServiceFault::Freeze, .. } => *kind = ServiceFault::Thaw,
+            Fault::Service { kind: kind @ (ServiceFault::Kill | ServiceFault::KillService), .. } => {
+                *kind = ServiceFault::Start
+            }
+            Fault::Service { kind: kind @ (ServiceFault::Freeze | ServiceFault::FreezeService), .. } => {
+                *kind = ServiceFault::Thaw
+            }
             Fault::Site { fault: SiteFault::Power { is_on }, .. } => *is_on = true,
             Fault::Device { fault: DeviceFault::Broken(is_broken), .. } => *is_broken = false,
             Fault::Link { cut, .. }

@@ -165,6 +165,8 @@ pub struct Machine {
     pub drift: i64,
     /// The service stopped on request.
     pub stopped: bool,
+    /// The cluster was healed while the service was stopping.
+    pub restarts_after_stop: bool,
     /// The lineage of the store.
     pub lineage: Lineage,
     /// Maximum extra write latency, ms.
@@ -249,6 +251,7 @@ impl Machine {
             utc_offset_minutes: 0,
             drift: 0,
             stopped: false,
+            restarts_after_stop: false,
             lineage: Lineage::default(),
             extra_disk_latency_ms: 0,
             next_watchdog_check: None,
@@ -545,6 +548,7 @@ impl Machine {
     /// Ends the service process, losing its unwritten data.
     pub fn end_service(&mut self) {
         self.engine = None;
+        self.restarts_after_stop = false;
         self.frozen = false;
         self.is_suspended = false;
         self.pending_writes.clear();

@@ -32,6 +32,12 @@ pub struct LabView {
     /// The links between sites that have a latency, a jitter or a loss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub site_links: Vec<SiteLinkView>,
+    /// The names of the resources, such as the witness, whose device no node can reach.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cut_devices: Vec<String>,
+    /// The parts of the active faults that a lab cannot impose, as sentences for the user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limitations: Vec<String>,
     /// In the response to a change: `?wait=` expired first.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed_out: bool,
@@ -62,7 +68,7 @@ pub struct LabNodeView {
     pub process_id: Option<u32>,
     pub api_address: Option<String>,
     pub restarts: u32,
-    /// Its path to the quorum device is cut.
+    /// Its path to all disks and shares is cut.
     pub storage_cut: bool,
     /// The numbers of the networks on which its cable is pulled.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -222,7 +228,16 @@ pub struct KillRequest {
     pub nodes: Vec<String>,
 }
 
-/// `PUT /lab/partition`. Every node that is not evicted is on one side; a single side restores all links.
+/// The body of `POST /lab/nodes/{n}/kill` and `POST /lab/nodes/{n}/freeze`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
+pub struct FaultScope {
+    /// Only the Cluster service, and not its monitors and resources.
+    pub service_only: bool,
+}
+
+/// `PUT /lab/partition`. Every node that is not evicted is on one side; a single side restores all links and cables.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
@@ -242,12 +257,17 @@ pub struct CableChange {
     pub network: Option<u8>,
 }
 
-/// `PUT /lab/storage`.
+/// `PUT /lab/storage`, with either `Node` or `Device`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct StorageChange {
-    pub node: String,
+    /// The node whose paths to all disks and shares are meant.
+    #[serde(default)]
+    pub node: Option<String>,
+    /// The name of a disk or witness resource, whose paths from all nodes are meant.
+    #[serde(default)]
+    pub device: Option<String>,
     pub cut: bool,
 }
 

@@ -50,6 +50,8 @@ pub struct Conditions {
     pub unplugged: Vec<(String, u8)>,
     /// The nodes that reach no disk or share.
     pub storage_cut: Vec<String>,
+    /// The resources whose device no node reaches.
+    pub cut_devices: Vec<String>,
     /// The latest probes of all members have found no problem with the witness's device, even if its resource has failed.
     pub is_witness_reachable: bool,
     pub sites: Vec<SiteView>,
@@ -136,6 +138,7 @@ impl SimulationState {
         conditions.running = names(&|node| node.is_running());
         conditions.frozen = names(&|node| node.process == "frozen");
         conditions.storage_cut = names(&|node| node.storage_cut);
+        conditions.cut_devices.clone_from(&lab.cut_devices);
         conditions.cut_links.clear();
         for link in &lab.links {
             let networks = link.cut.then_some(None).into_iter().chain(link.cut_on.iter().copied().map(Some));
@@ -222,7 +225,7 @@ impl Conditions {
     fn fingerprint(&self, previous: &str) -> String {
         let mut hasher = DefaultHasher::new();
         (previous, self.lacks_quorum, &self.running, &self.frozen).hash(&mut hasher);
-        (&self.cut_links, &self.unplugged, &self.storage_cut).hash(&mut hasher);
+        (&self.cut_links, &self.unplugged, &self.storage_cut, &self.cut_devices).hash(&mut hasher);
         let faults: Vec<_> = self.resources.values().flat_map(|resource| &resource.faults).collect();
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);
         format!("{:016x}", hasher.finish())

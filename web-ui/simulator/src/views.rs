@@ -57,7 +57,14 @@ impl Session {
         let pairs = machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
         let links =
             pairs.map(|(a, b)| json!({ "From": a.name, "To": b.name, "Cut": world.cuts().contains(&(a.id, b.id)) }));
-        json!({ "Nodes": machines().map(node).collect::<Vec<_>>(), "Links": links.collect::<Vec<_>>() })
+        let broken = world.devices().iter().filter(|(_, device)| device.is_broken);
+        let name =
+            |id| machines().find_map(|machine| Some(&world.state_of(machine.id)?.resources.get(id)?.config.name));
+        json!({
+            "Nodes": machines().map(node).collect::<Vec<_>>(),
+            "Links": links.collect::<Vec<_>>(),
+            "CutDevices": broken.filter_map(|(id, _)| name(id)).collect::<Vec<_>>(),
+        })
     }
 
     /// The commands that make a role match a draft, as the service plans them.

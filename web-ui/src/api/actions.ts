@@ -409,6 +409,16 @@ export const setStorage = (node: string, cut: boolean): Action =>
     `${cut ? 'cut' : 'restore'} storage of ${quoteName(node)}`,
   );
 
+export const restoreWitness = (resource: string): Action =>
+  simulated(
+    createAction('Restore witness', 'Reconnect all nodes to the witness', ['lab restore witness'], {
+      method: 'PUT',
+      path: '/lab/storage',
+      body: { Device: resource, Cut: false },
+    }),
+    'restore witness',
+  );
+
 export const setLink = (from: string, to: string, cut: boolean): Action =>
   simulated(
     createAction(

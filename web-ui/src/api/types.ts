@@ -128,6 +128,8 @@ export interface Lab {
   EvictedNodes?: string[];
   /** The numbers of the networks that only some nodes are on. */
   Subnets?: number[];
+  /** The resources, such as the witness, whose device no node can reach. */
+  CutDevices?: string[];
   /** `CutOn`: the network numbers, if the link is cut on some networks only. */
   Links: { From: string; To: string; Cut: boolean; CutOn?: number[] }[];
 }

@@ -515,7 +515,7 @@ const forcedQuorum: Lesson = {
     ],
     after: [
       { text: 'Web runs on n1 while the link is cut', conditions: ['n1 runs App'] },
-      'heal',
+      'restore all',
       'after 3s',
       { text: 'Web never runs on two nodes at once', conditions: ['no split brain'] },
       { text: 'all three nodes end up in the cluster', conditions: ['n1 Up', 'n2 Up', 'n3 Up'] },

@@ -3,7 +3,7 @@
   a link or storage path.
 -->
 <script lang="ts">
-  import { setStorage, type Action } from '../api/actions';
+  import { restoreWitness, setStorage, type Action } from '../api/actions';
   import { timeline } from '../stores/timeline.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { ui } from '../stores/ui.svelte';
@@ -29,7 +29,10 @@
     new Set((cluster.lab?.Nodes ?? []).filter((node) => node.Process === 'running').map((node) => node.Name)),
   );
   const isRunning = (name: string) => running.has(name);
-  const isStorageCut = (name: string) => cluster.labNode(name)?.StorageCut === true;
+  const cutWitness = $derived(cluster.lab?.CutDevices?.find((device) => device === cluster.quorum?.QuorumResource));
+  const isStorageCut = (name: string) => cutWitness !== undefined || cluster.labNode(name)?.StorageCut === true;
+  const toggleStorage = (name: string) =>
+    cutWitness === undefined ? setStorage(name, !isStorageCut(name)) : restoreWitness(cutWitness);
 
   const linkLabel = (link: Link) => (link.cut === 'none' ? 'intact' : link.cut === 'both' ? 'cut' : 'cut one way');
   const preview = (action: Action | null) =>
@@ -83,11 +86,11 @@
             data-testid="storage-path-{name}"
             data-cut={isStorageCut(name)}
             data-host={isHost}
-            onclick={() => perform(setStorage(name, !isStorageCut(name)))}
-            onkeydown={(event) => handleKeydown(event, setStorage(name, !isStorageCut(name)))}
-            onpointerenter={() => preview(setStorage(name, !isStorageCut(name)))}
+            onclick={() => perform(toggleStorage(name))}
+            onkeydown={(event) => handleKeydown(event, toggleStorage(name))}
+            onpointerenter={() => preview(toggleStorage(name))}
             onpointerleave={() => preview(null)}
-            onfocus={() => preview(setStorage(name, !isStorageCut(name)))}
+            onfocus={() => preview(toggleStorage(name))}
             onblur={() => preview(null)}
           >
             <title>

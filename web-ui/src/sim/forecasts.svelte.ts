@@ -56,6 +56,7 @@ class ForecastStore {
       live.Quorum?.Voters.map((voter) => voter.Vote),
       live.Lab?.Nodes.map((node) => [node.Process, node.StorageCut]),
       live.Lab?.Links,
+      live.Lab?.CutDevices,
     ]);
   });
   #applied = $derived(cluster.live?.Cluster.Applied);

@@ -17,7 +17,7 @@ import type { Forecast } from './forecast';
 import { forecasts } from './forecasts.svelte';
 import type { SimTimeline, OpenRequest } from './wasm-run';
 import { describeFault, runningNodes, suggestFaults } from './suggested-faults';
-import { isConfiguration, quoteName } from './scenario-lines';
+import { isConfiguration } from './scenario-lines';
 
 const FRAME_MS = 50;
 /** How long the copy is shown before the fault. */
@@ -371,15 +371,12 @@ class SimStore {
   }
 
   async #runAction(lines: string[]): Promise<void> {
-    // Healing a lab also starts and thaws its nodes.
-    const nodes = lines.includes('heal') ? (cluster.lab?.Nodes ?? []).filter((node) => node.Process !== 'running') : [];
-    const starts = nodes.map((node) => `${node.Process === 'frozen' ? 'thaw' : 'start'} ${quoteName(node.Name)}`);
     if (lines[0] === 'heal' && lines.length > 1) {
       // The requests that follow need quorum, so let the cluster recover first.
-      await this.configure(['heal', ...starts]);
+      await this.configure(['heal']);
       return this.#perform(lines.slice(1));
     }
-    await (lines.every(isConfiguration) ? this.configure(lines) : this.#perform([...lines, ...starts]));
+    await (lines.every(isConfiguration) ? this.configure(lines) : this.#perform(lines));
   }
 
   async #perform(actions: string[]): Promise<void> {

@@ -766,11 +766,11 @@ pub enum Lab {
         witness: bool,
     },
     /// Power off nodes or a whole site. The nodes stay off until you start them again
-    #[command(override_usage = "cluster lab kill NODE...\n       \
+    #[command(override_usage = "cluster lab kill [service of] NODE...\n       \
         cluster lab kill site SITE")]
     Kill(FaultTarget),
     /// Freeze nodes to simulate a hung machine or a suspended virtual machine
-    #[command(override_usage = "cluster lab freeze NODE...")]
+    #[command(override_usage = "cluster lab freeze [service of] NODE...")]
     Freeze(FaultTarget),
     /// Thaw frozen nodes
     #[command(override_usage = "cluster lab thaw NODE...")]
@@ -791,8 +791,7 @@ pub enum Lab {
     Stop(FaultTarget),
     /// Disconnect a link, a network, a site or a storage path
     ///
-    /// To cut a link in only one direction, write `to` between the node names. In a lab, `cut witness` disconnects
-    /// every node from all disks and shares.
+    /// To cut a link in only one direction, write `to` between the node names.
     #[command(override_usage = "cluster lab cut NODE [to] NODE\n       \
         cluster lab cut network NUMBER [of NODE | NODE NODE]\n       \
         cluster lab cut site SITE [SITE]\n       \
@@ -819,6 +818,7 @@ pub enum Lab {
     /// Set the one-way latency, jitter and loss between two sites. Omitted values are set to 0
     #[command(override_usage = "cluster lab link SITE SITE [latency TIME] [jitter TIME] [loss PERCENT]")]
     Link(FaultTarget),
-    /// Restore all links, cables and storage paths. This command also starts stopped nodes and thaws frozen nodes
+    /// Restore all links, cables and storage paths. This command also starts or thaws every node, and lists what is
+    /// still failed
     Heal,
 }

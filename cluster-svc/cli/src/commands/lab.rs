@@ -19,6 +19,8 @@ use crate::{lab_faults, output};
 
 /// Interval of polling whether the cluster has stopped.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long `heal` waits for quorum before it reports what is still failed.
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest `?wait=`, in seconds.
 const MAX_WAIT_S: u32 = 600;
 
@@ -95,19 +97,48 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         Lab::Plug(target) => inject(session, "plug", target).await,
         Lab::Partition(target) => inject(session, "partition", target).await,
         Lab::Link(target) => inject(session, "link", target).await,
-        Lab::Heal => send_action(session, session.client.lab_heal(), "Healed.").await,
+        Lab::Heal => heal(session).await,
     }
+}
+
+/// Undoes all faults, and names what the cluster will not repair by itself for some time.
+async fn heal(session: &Session) -> Result<()> {
+    let client = &session.client;
+    let lab = match wait_seconds(session) {
+        Some(seconds) => client.lab_heal().wait(seconds).await?,
+        None => client.lab_heal().await?,
+    };
+    // Without quorum, the nodes' states of resources are out of date.
+    let quorum = tokio::time::timeout(QUORUM_TIMEOUT, async {
+        while !client.cluster().await.is_ok_and(|cluster| cluster.quorate) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    });
+    let problems = match quorum.await {
+        Ok(()) => lab_faults::find_unhealed(client).await?.sentences(),
+        Err(_) => vec!["The cluster has not regained quorum yet. For details, run: cluster quorum explain".to_owned()],
+    };
+
+    if problems.is_empty() {
+        return print_response(session, &lab, "Healed.");
+    }
+    let message = format!("All connections are restored and all nodes are running.\n{}", problems.join("\n"));
+    if session.json {
+        eprintln!("{}", output::escape::escape_text(&message));
+    }
+    print_response(session, &lab, &message)
 }
 
 /// Injects the fault that a scenario would read from the same words.
 async fn inject(session: &Session, verb: &str, target: FaultTarget) -> Result<()> {
     let mut lab = session.client.lab().await?;
     let fault = parse_fault(&lab, verb, &target.words)?;
+    let known_limitations = lab.limitations.clone();
     for response in lab_faults::inject(&session.client, &lab, &fault, wait_seconds(session)).await? {
         let response = response?;
         lab = LabView { timed_out: lab.timed_out || response.timed_out, ..response };
     }
-    let message = match &fault {
+    let mut message = match &fault {
         Fault::Service { kind: ServiceFault::Start, nodes } => {
             nodes.iter().map(|name| started_text(&lab, name, format!("Started {name}."))).collect::<Vec<_>>().join("\n")
         }
@@ -117,6 +148,9 @@ async fn inject(session: &Session, verb: &str, target: FaultTarget) -> Result<()
             None => format!("Done: {fault}."),
         },
     };
+    for limitation in lab.limitations.iter().filter(|limitation| !known_limitations.contains(limitation)) {
+        message += &format!("\n{limitation}");
+    }
     print_response(session, &lab, &message)
 }
 
@@ -250,11 +284,12 @@ fn format_lab(lab: &LabView) -> String {
     let links = if cut.is_empty() { "No links are cut.".to_owned() } else { format!("Cut: {}.", cut.join(", ")) };
     let storage_cut: Vec<&str> =
         lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.as_str()).collect();
-    let storage = if storage_cut.is_empty() {
+    let mut storage = if storage_cut.is_empty() {
         String::new()
     } else {
-        format!("Cut off from the quorum device: {}.\n", storage_cut.join(", "))
+        format!("Cut off from the storage: {}.\n", storage_cut.join(", "))
     };
+    storage.extend(lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")));
     let start_error = |LabNodeView { name, trouble, needs_rebuild, .. }: &LabNodeView| {
         let advice =
             needs_rebuild.then(|| format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild"));

@@ -50,7 +50,7 @@ impl Location {
 /// What the registry says about a quorum device that is a folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct DeviceSpec {
-    resource: Guid,
+    pub(super) resource: Guid,
     device: DeviceKind,
     path: String,
 }

@@ -40,14 +40,14 @@ lab_routes! {
     RemoveNode: Delete "/lab/nodes/{node}" "Deletes the folder of an evicted node";
     Start: Post "/lab/nodes/{node}/start" "Starts a node; wait= waits until it is up";
     Stop: Post "/lab/nodes/{node}/stop" "Stops a node cleanly; wait= waits until it can be started again";
-    Kill: Post "/lab/nodes/{node}/kill" "Kills all processes of a node";
-    Freeze: Post "/lab/nodes/{node}/freeze" "Suspends all of a node's processes";
+    Kill: Post "/lab/nodes/{node}/kill" "Kills all processes of a node, or only its Cluster service";
+    Freeze: Post "/lab/nodes/{node}/freeze" "Suspends all processes of a node, or only its Cluster service";
     Thaw: Post "/lab/nodes/{node}/thaw" "Resumes a frozen node's processes; wait= waits until it is up";
     AddDisk: Post "/lab/disks" "Attaches one more spare disk to all nodes";
     Links: Put "/lab/links" "Cuts or restores the link between two nodes";
     Cables: Put "/lab/cables" "Pulls or plugs in network cables of a node";
     Partition: Put "/lab/partition" "Cuts the links between sides, and restores all others";
-    Storage: Put "/lab/storage" "Cuts or restores the path from a node to disks and shares";
+    Storage: Put "/lab/storage" "Cuts or restores the path from a node to all disks and shares, or from all nodes to one device";
     Site: Post "/lab/sites/{site}" "Assigns nodes to a site, configures or cuts its links, or switches its power off or on";
 }
 
@@ -84,6 +84,7 @@ impl LabRoute {
             LabRoute::KillSeveral => base.with_body::<lab::KillRequest>(),
             LabRoute::AddNode => base.with_body::<lab::NewNode>(),
             LabRoute::Start => base.with_body::<lab::StartSwitches>(),
+            LabRoute::Kill | LabRoute::Freeze => base.with_body::<lab::FaultScope>(),
             LabRoute::Links => base.with_body::<lab::LinkChange>(),
             LabRoute::Cables => base.with_body::<lab::CableChange>(),
             LabRoute::Partition => base.with_body::<lab::PartitionRequest>(),
@@ -93,8 +94,6 @@ impl LabRoute {
             | LabRoute::Heal
             | LabRoute::RemoveNode
             | LabRoute::Stop
-            | LabRoute::Kill
-            | LabRoute::Freeze
             | LabRoute::Thaw
             | LabRoute::AddDisk => base,
         }

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub use cluster_api::device::CUT_FILE;
-use cluster_api::device::{LINK_FILE, UNREACHABLE};
+use cluster_api::device::{CUT_DEVICES_FILE, LINK_FILE, UNREACHABLE, folder_name};
 use cluster_api::link::LinkQuality;
 use resapi::codes::win32;
 use resapi::{Error, Result};
-use wolfden_os::private_files;
+use wolfden_os::{atomic_files, private_files};
 
 use crate::environment;
 use crate::storage::disk_info;
@@ -25,13 +25,41 @@ use crate::storage::shared_folder::{self, FolderError};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoragePath {
     marker: PathBuf,
+    /// The id of the resource whose device the path leads to, if it leads to a single one.
+    resource_id: Option<String>,
 }
 
 impl StoragePath {
     /// The storage path of the node with this run directory.
     #[must_use]
     pub fn for_node(run_dir: &Path) -> StoragePath {
-        StoragePath { marker: run_dir.join(CUT_FILE) }
+        StoragePath { marker: run_dir.join(CUT_FILE), resource_id: None }
+    }
+
+    /// The path to the device of one resource, which can also be cut by itself.
+    #[must_use]
+    pub fn to_device(&self, resource_id: &str) -> StoragePath {
+        StoragePath { resource_id: Some(resource_id.to_owned()), ..self.clone() }
+    }
+
+    /// Cuts the paths to the devices of exactly these resources, each given by its id and its name.
+    ///
+    /// # Errors
+    /// File system errors.
+    pub fn set_cut_devices<'a>(&self, resources: impl IntoIterator<Item = (&'a str, &'a str)>) -> io::Result<()> {
+        let path = self.marker.with_file_name(CUT_DEVICES_FILE);
+        let lines: String = resources.into_iter().map(|(id, name)| format!("{id}\n{}\n", folder_name(name))).collect();
+        if lines.is_empty() {
+            remove_marker(&path)
+        } else {
+            atomic_files::replace_without_sync(&path, lines.as_bytes())
+        }
+    }
+
+    fn is_device_cut(&self) -> bool {
+        let Some(id) = &self.resource_id else { return false };
+        let list = fs::read_to_string(self.marker.with_file_name(CUT_DEVICES_FILE));
+        list.is_ok_and(|list| list.lines().any(|line| line == id))
     }
 
     /// Whether the path is cut now.
@@ -56,6 +84,9 @@ impl StoragePath {
                 .parse()
                 .map_err(|_| Error::new(win32::ERROR_NOT_READY, "the site of the device is out of reach"))?;
             std::thread::sleep(Duration::from_millis(link.draw_round_trip_ms(&mut wolfden_os::random::u64)));
+        }
+        if self.is_device_cut() {
+            return Err(Error::new(win32::ERROR_NOT_READY, "the lab has disconnected the device from this node"));
         }
         if !self.is_cut() {
             return Ok(());

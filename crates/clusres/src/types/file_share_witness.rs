@@ -114,12 +114,12 @@ impl FileShareWitness {
     /// The folder of this cluster's witness on the share.
     fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
-        env.storage_path().check()?;
+        self.instance.storage_path().check()?;
         device::share_folder(&env.shared_dir, &context.property(Settings::SHARE_PATH)?, self.instance.file_key())
     }
 
     fn reservation_store(&self, folder: &std::path::Path) -> ReservationStore {
-        ReservationStore::on_disk(folder).with_storage_path(self.instance.env.storage_path())
+        ReservationStore::on_disk(folder).with_storage_path(self.instance.storage_path())
     }
 
     /// Locks Witness.log. A lock still held by a frozen former owner is broken, since the reservation shows that it has

@@ -295,7 +295,7 @@ impl PhysicalDisk {
         let env = &self.instance.env;
         let (shared_dir, selector) = (env.shared_dir.clone(), self.settings()?.selector());
         let find = move || device::disk_folder(&shared_dir, &selector);
-        let result = env.storage_path().check().and_then(|()| self.access(find));
+        let result = self.instance.storage_path().check().and_then(|()| self.access(find));
         result.map_err(|failure| {
             let text = format!("the disk of {} was not found (event 1034): {}", self.instance.name(), failure.message);
             Error::new(failure.code, text)
@@ -347,7 +347,7 @@ impl PhysicalDisk {
     }
 
     fn reservation_store(&self) -> Result<ReservationStore> {
-        Ok(ReservationStore::on_disk(&self.disk_folder()?).with_storage_path(self.instance.env.storage_path()))
+        Ok(ReservationStore::on_disk(&self.disk_folder()?).with_storage_path(self.instance.storage_path()))
     }
 }
 

@@ -85,7 +85,7 @@ impl ResourceType for StoragePool {
 impl StoragePool {
     fn folder(&self) -> Result<PathBuf> {
         let Instance { context, env, .. } = &self.instance;
-        env.storage_path().check()?;
+        self.instance.storage_path().check()?;
         let path = context.property(Settings::POOL_PATH)?.unwrap_or_else(|| self.instance.name().to_owned());
         shared_folder::open_disk(&env.disks_dir(), &path).map_err(|error| {
             let text = format!("the pool {path} cannot be used: {error}; correct PoolPath");
@@ -94,7 +94,7 @@ impl StoragePool {
     }
 
     fn reservation_store(&self) -> Result<ReservationStore> {
-        Ok(ReservationStore::on_disk(&self.folder()?).with_storage_path(self.instance.env.storage_path()))
+        Ok(ReservationStore::on_disk(&self.folder()?).with_storage_path(self.instance.storage_path()))
     }
 
     fn store_capacity(&self) -> Result {

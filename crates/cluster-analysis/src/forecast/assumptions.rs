@@ -134,6 +134,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
             .map(|rest| format!("The link{} {rest}", if links.len() > 1 { "s" } else { "" })),
         sentence(&cables, "has a cable pulled", "have cables pulled"),
         sentence(&conditions.storage_cut, "cannot reach the storage", "cannot reach the storage"),
+        sentence(&conditions.cut_devices, "is cut off from all nodes", "are cut off from all nodes"),
         sentence(&dark, "has no power", "have no power"),
     ];
     let mut sentences: Vec<String> = faults.into_iter().flatten().collect();

@@ -3,7 +3,6 @@
 //! Advice comes from counting votes, which ignores distance and the faults that are in force. So the advised configuration is
 //! applied to copies of the cluster, and is recommended only if it does at least as well there as the current one.
 
-use cluster_api::Operation;
 use cluster_api::rpc::Kind;
 use cluster_engine::quorum::{Advice, Layout};
 use cluster_engine::state::properties::Timing;

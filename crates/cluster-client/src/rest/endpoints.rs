@@ -498,6 +498,11 @@ impl Client {
         self.call(Method::POST, &["lab", "nodes", node, action.path_segment()])
     }
 
+    /// Kills or freezes only the Cluster service of a node.
+    pub fn lab_service_action(&self, node: &str, action: NodeAction) -> Call<LabView> {
+        self.lab_node_action(node, action).json(&cluster_view::lab::FaultScope { service_only: true })
+    }
+
     pub fn lab_kill(&self, body: &KillRequest) -> Call<LabView> {
         self.call(Method::POST, &["lab", "kill"]).json(body)
     }

@@ -159,6 +159,11 @@ impl Runner for SimRunner {
             quality.loss_ppm = 0;
         }
         self.world()?.inject(&fault)?;
+        if fault == Fault::Heal {
+            for sentence in self.world()?.unhealed().sentences() {
+                self.transcript.record_response(now, &sentence);
+            }
+        }
         self.world()?.poll_custom_witness();
         self.observe()
     }

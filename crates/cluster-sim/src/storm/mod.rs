@@ -478,7 +478,7 @@ impl Storm {
         if settings.kind != Kind::SlowDisks {
             self.world.fault_rates = FaultRates::NONE;
         }
-        self.world.heal();
+        self.world.repair_hardware();
         let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
         for id in &ids {
             self.world.thaw(*id);

@@ -107,13 +107,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
         text.push('\n');
     }
     let _ = writeln!(text, "at {}ms\n# faults off: everything has to settle", settings.duration_ms.max(last + 1));
-    let started: Vec<String> = (1..=settings.nodes).map(|n| format!("n{n}")).collect();
-    let _ = writeln!(
-        text,
-        "heal\nthaw {0}\nstart {0}\nuntil settled within {1}s",
-        started.join(" "),
-        60 * settings.time_scale()
-    );
+    let _ = writeln!(text, "heal\nuntil settled within {}s", 60 * settings.time_scale());
     text
 }
 

@@ -160,6 +160,9 @@ impl World {
             // There is no service manager here: only the script restarts services.
             Effect::Fatal(_) => {}
             Effect::Stopped => {
+                if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
+                    self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
+                }
                 self.notify_observer(ObservationPoint::ChangeOfService);
                 self.running_version += 1;
                 if let Some(machine) = self.machines.get_mut(&id) {

@@ -44,6 +44,8 @@ struct RawCuts {
     cables: VecSet<(NodeId, Guid)>,
     storage: VecSet<NodeId>,
     sites: Vec<String>,
+    /// Each with the name that its resource had when it was cut off.
+    devices: Vec<(Guid, String)>,
 }
 
 impl World {
@@ -196,19 +198,26 @@ impl HistoryRecorder {
 
     fn observe_cuts(&mut self, world: &World) {
         let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
-        let RawCuts { links, network_links, cables, storage, sites } = &self.cuts;
+        let broken_devices = || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
+        let RawCuts { links, network_links, cables, storage, sites, devices } = &self.cuts;
         if (links, network_links, cables, storage)
             == (&world.cuts, &world.network_cuts, &world.unplugged, &world.storage_cuts)
             && sites.iter().eq(down_sites())
+            && devices.iter().map(|(id, _)| id).eq(broken_devices())
         {
             return;
         }
+        let with_name = |id: &Guid| {
+            let known = devices.iter().find(|(known, _)| known == id).cloned();
+            known.unwrap_or_else(|| (*id, world.resource_name(*id)))
+        };
         self.cuts = RawCuts {
             links: world.cuts.clone(),
             network_links: world.network_cuts.clone(),
             cables: world.unplugged.clone(),
             storage: world.storage_cuts.clone(),
             sites: down_sites().cloned().collect(),
+            devices: broken_devices().map(with_name).collect(),
         };
         self.add_cuts(world);
     }
@@ -224,6 +233,8 @@ impl HistoryRecorder {
             cables: world.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
             storage: world.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),
+            devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
+            limitations: BTreeSet::new(),
         };
         self.add(world.now, Fact::Cuts(cuts));
     }

@@ -2,10 +2,11 @@
 
 use cluster_api::call::MonitorKey;
 use cluster_api::{Guid, NodeId, names};
+use cluster_engine::Engine;
 use cluster_engine::state::ClusterState;
 
 use super::World;
-use crate::fault::{Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault};
+use crate::fault::{Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault, Unhealed};
 use crate::machine;
 use crate::scenario::SimError;
 
@@ -26,11 +27,7 @@ impl World {
             Fault::Link { a, b, one_way: false, cut } => self.cut(self.find_node(a)?, self.find_node(b)?, *cut),
             Fault::Link { a, b, one_way: true, cut } => {
                 let link = (self.find_node(a)?, self.find_node(b)?);
-                if *cut {
-                    self.cuts.insert(link);
-                } else {
-                    self.cuts.remove(&link);
-                }
+                self.cut_one_way(link, *cut);
             }
             Fault::Network { network, part, cut } => {
                 let id = self.find_network(network)?;
@@ -58,6 +55,7 @@ impl World {
                 let sides: Vec<_> =
                     self.machines.values().map(|machine| (machine.id, side_of(&machine.name))).collect();
                 self.sites.repair_links();
+                self.network_cuts.clear();
                 for (a, side_a) in &sides {
                     for (b, side_b) in sides.iter().filter(|(b, _)| a < b) {
                         self.cut(*a, *b, side_a != side_b);
@@ -152,6 +150,13 @@ impl World {
             ServiceFault::Thaw => self.thaw(node),
             ServiceFault::Start => self.start(node),
             ServiceFault::Stop => self.stop(node),
+            // On Windows, a service without quorum has exited. Here it keeps running, so it is replaced, as in a lab.
+            ServiceFault::ForceQuorum
+                if self.machines[&node].is_responsive() && !self.machines[&node].is_quorate(self.now) =>
+            {
+                self.kill(node);
+                self.start_with_force_quorum(node);
+            }
             ServiceFault::ForceQuorum | ServiceFault::PreventQuorum if self.machines[&node].engine.is_some() => {
                 return Err(SimError::ServiceRunning { node: name.to_owned() });
             }
@@ -161,8 +166,36 @@ impl World {
         Ok(())
     }
 
+    fn heal(&mut self) {
+        self.repair_hardware();
+        for site in self.sites.sites().to_vec() {
+            self.sites.set_down(&site, false);
+        }
+
+        let is_evicted = |id: &NodeId| self.quorate_state().is_some_and(|state| !state.nodes.contains_key(id));
+        let members: Vec<NodeId> = self.machines.keys().copied().filter(|id| !is_evicted(id)).collect();
+        for id in members {
+            self.thaw(id);
+            self.start(id);
+            if let Some(machine) = self.machines.get_mut(&id) {
+                machine.restarts_after_stop = machine.engine.as_ref().is_some_and(Engine::is_leaving);
+            }
+        }
+    }
+
+    /// What [`Fault::Heal`] leaves to the administrator. Without quorum, that is not known yet.
+    pub(crate) fn unhealed(&self) -> Unhealed {
+        let Some(state) = self.quorate_state() else { return Unhealed::default() };
+        let failed = state.resources.values().filter(|resource| resource.state.client_name() == "Failed");
+        let quarantined = state.nodes.values().filter(|node| node.quarantined_until.is_some());
+        Unhealed {
+            failed_resources: failed.map(|resource| resource.config.name.clone()).collect(),
+            quarantined_nodes: quarantined.map(|node| node.config.name.clone()).collect(),
+        }
+    }
+
     /// Repairs all links, storage paths, quorum devices and stores.
-    pub(crate) fn heal(&mut self) {
+    pub(crate) fn repair_hardware(&mut self) {
         self.repair_links();
         self.storage_cuts.clear();
         for device in self.devices.values_mut() {
@@ -194,6 +227,13 @@ impl World {
     pub(crate) fn find_resource(&self, name: &str) -> Result<Guid, SimError> {
         let current = self.current_state().ok().and_then(|state| Some(state.find_resource(name)?.id));
         current.or_else(|| self.resource_ids.get(name).copied()).ok_or_else(|| not_found("resource", name))
+    }
+
+    /// The inverse of [`World::find_resource`].
+    pub(super) fn resource_name(&self, id: Guid) -> String {
+        let current = self.current_state().ok().and_then(|state| Some(&state.resources.get(&id)?.config.name));
+        let remembered = || self.resource_ids.iter().find(|(_, known)| **known == id).map(|(name, _)| name);
+        current.or_else(remembered).cloned().unwrap_or_else(|| id.to_string())
     }
 
     /// Keeps the names of the resources, so that faults can still name them when no node is running.

@@ -14,12 +14,17 @@ use crate::machine::Machine;
 impl World {
     /// Cuts or repairs a link, both ways.
     pub fn cut(&mut self, a: NodeId, b: NodeId, cut: bool) {
-        for link in [(a, b), (b, a)] {
-            if cut {
-                self.cuts.insert(link);
-            } else {
-                self.cuts.remove(&link);
-            }
+        self.cut_one_way((a, b), cut);
+        self.cut_one_way((b, a), cut);
+    }
+
+    /// Cuts one direction of a link, or repairs it on all networks.
+    pub(super) fn cut_one_way(&mut self, link: (NodeId, NodeId), cut: bool) {
+        if cut {
+            self.cuts.insert(link);
+        } else {
+            self.cuts.remove(&link);
+            self.network_cuts.retain(|(from, to, _)| (*from, *to) != link);
         }
     }
 

@@ -86,9 +86,12 @@ impl World {
         // Without quorum the state is that from before the last faults, so these come once it has been taken over.
         if !conditions.lacks_quorum {
             world.break_paths(state, conditions);
-            let held = world.devices.keys().filter_map(|id| state.resources.get(id));
-            for device in held.filter(|device| device.state == ResourceState::Online) {
-                world.storage_cuts.retain(|node| state.groups.get(&device.group).is_none_or(|g| g.owner != *node));
+            for (id, device) in world.devices.iter_mut() {
+                let Some(held) = state.resources.get(id).filter(|held| held.state == ResourceState::Online) else {
+                    continue;
+                };
+                device.is_broken = false;
+                world.storage_cuts.retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
             }
         }
         world.resume_members(state);
@@ -198,6 +201,11 @@ impl World {
             self.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
             self.unplugged.extend(state.disconnected.iter().copied());
         }
+        for resource in conditions.cut_devices.iter().filter_map(|name| state.find_resource(name)) {
+            if let Some(device) = self.devices.get_mut(&resource.id) {
+                device.is_broken = true;
+            }
+        }
         self.storage_cuts.extend(node_ids(state, &conditions.storage_cut));
         conditions.sites.iter().for_each(|site| self.sites.set_down(&site.name, site.down));
     }
@@ -235,6 +243,7 @@ pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &C
     state.is_quorum_resource(resource.id)
         && resource.state == ResourceState::Failed
         && conditions.storage_cut.is_empty()
+        && conditions.cut_devices.is_empty()
         && !conditions.is_witness_reachable
 }
 

@@ -36,7 +36,7 @@ pub(super) struct Moment {
     pub(super) at: u64,
     pub(super) nodes: Vec<Node>,
     pub(super) roles: Vec<Role>,
-    /// One entry for each cut link, cable and storage path, and each site without power.
+    /// One entry for each cut link, cable, storage path and device, and each site without power.
     pub(super) cuts: BTreeSet<String>,
     pub(super) vote_count: usize,
     pub(super) force_count: u64,
@@ -273,6 +273,7 @@ fn fingerprint(world: &World) -> Vec<u64> {
         world.pulled_cables().len(),
         world.storage_cuts().len(),
         down_sites,
+        world.devices().values().filter(|device| device.is_broken).count(),
     ];
     let general = cuts.into_iter().map(|count| count as u64).chain([world.running_version]);
     general.chain(world.machines.values().flat_map(of_machine)).collect()
@@ -285,7 +286,8 @@ fn cuts(world: &World) -> BTreeSet<String> {
     let cables = world.pulled_cables().iter().map(|cable| format!("cable {cable:?}"));
     let storage = world.storage_cuts().iter().map(|node| format!("storage {node}"));
     let sites = world.sites.sites().iter().filter(|site| world.sites.is_down(site)).map(|site| format!("site {site}"));
-    links.chain(networks).chain(cables).chain(storage).chain(sites).collect()
+    let devices = world.devices().iter().filter(|(_, device)| device.is_broken).map(|(id, _)| format!("device {id}"));
+    links.chain(networks).chain(cables).chain(storage).chain(devices).chain(sites).collect()
 }
 
 /// A node that is pruned, or whose store is superseded, gives up its lease before that expires. Only its engine knows that.

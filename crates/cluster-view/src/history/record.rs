@@ -262,6 +262,12 @@ pub struct Cuts {
     pub storage: BTreeSet<String>,
     /// Sites without power.
     pub sites: BTreeSet<String>,
+    /// Resources, such as the witness, whose device no node can reach.
+    #[serde(default)]
+    pub devices: BTreeSet<String>,
+    /// As in [`LabView::limitations`].
+    #[serde(default)]
+    pub limitations: BTreeSet<String>,
 }
 
 impl From<&LabView> for Cuts {
@@ -272,6 +278,8 @@ impl From<&LabView> for Cuts {
             partial_links: lab.links.iter().filter(|link| !link.cut && !link.cut_on.is_empty()).map(ends).collect(),
             cables: lab.nodes.iter().filter(|node| !node.unplugged.is_empty()).map(|node| node.name.clone()).collect(),
             storage: lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.clone()).collect(),
+            devices: lab.cut_devices.iter().cloned().collect(),
+            limitations: lab.limitations.iter().cloned().collect(),
             sites: lab.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect(),
         }
     }

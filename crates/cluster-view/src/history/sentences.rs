@@ -434,8 +434,11 @@ impl Step {
                 vec![text!("*{}*, on {}.", clause, nodes(both))]
             }
             StepKind::Back => self.describe_recovery(),
-            StepKind::Cut
-            | StepKind::Isolated
+            StepKind::Cut => {
+                let limitations = self.cuts().limitations.into_iter().map(|sentence| text!("{}", sentence));
+                [text!("*{}.*", clause)].into_iter().chain(limitations).collect()
+            }
+            StepKind::Isolated
             | StepKind::Evicted
             | StepKind::Started
             | StepKind::Thawed

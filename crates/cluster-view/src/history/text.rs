@@ -144,6 +144,8 @@ impl Cuts {
             cables: &self.cables - &other.cables,
             storage: &self.storage - &other.storage,
             sites: &self.sites - &other.sites,
+            devices: &self.devices - &other.devices,
+            limitations: &self.limitations - &other.limitations,
         }
     }
 
@@ -153,6 +155,8 @@ impl Cuts {
         self.cables.extend(other.cables);
         self.storage.extend(other.storage);
         self.sites.extend(other.sites);
+        self.devices.extend(other.devices);
+        self.limitations.extend(other.limitations);
     }
 
     /// The nodes that it touches.
@@ -197,6 +201,14 @@ impl Cuts {
         if count > 0 {
             let verb = word("cut off from", "reconnected to");
             clauses.push(text!("{} {} {} the storage", nodes(&self.storage), be(count), verb));
+        }
+        for device in &self.devices {
+            clauses.push(text!(
+                "{} {} {} all nodes",
+                names_or_count(NamedKind::Resource, "devices", [device]),
+                be(1),
+                word("cut off from", "reconnected to")
+            ));
         }
         let power = match tense {
             CutStatus::InForce => "has no power",

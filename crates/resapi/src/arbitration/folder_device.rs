@@ -12,7 +12,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cluster_api::codes::win32::{ERROR_INVALID_DATA, ERROR_NOT_READY, ERROR_TIMEOUT};
-use cluster_api::device::{CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, Initiator, LINK_FILE, UNREACHABLE};
+use cluster_api::device::{
+    CUT_DEVICES_FILE, CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, Initiator, LINK_FILE, UNREACHABLE,
+};
 use cluster_api::fields::Fields;
 
 use super::real_device::DeviceBackend;
@@ -102,9 +104,17 @@ impl FolderDevice {
         };
         match file.try_lock_shared() {
             Ok(()) => Ok(false),
-            Err(TryLockError::WouldBlock) => Ok(!is_cut(Path::new(&run_dir))),
+            Err(TryLockError::WouldBlock) => Ok(!self.is_cut(Path::new(&run_dir))),
             Err(TryLockError::Error(error)) => Err(error),
         }
+    }
+
+    /// Whether a lab has disconnected the node with this run directory from the device.
+    fn is_cut(&self, run_dir: &Path) -> bool {
+        let read = |name| fs::read_to_string(run_dir.join(name)).unwrap_or_default();
+        run_dir.join(CUT_FILE).exists()
+            || read(LINK_FILE) == UNREACHABLE
+            || read(CUT_DEVICES_FILE).lines().any(|name| self.folder.ends_with(name))
     }
 
     fn versions(&self) -> io::Result<Vec<u64>> {
@@ -127,7 +137,7 @@ impl DeviceBackend for FolderDevice {
 
     fn request(&self, request: &DeviceRequest) -> Result<DeviceAnswer> {
         let mut was_cut = self.was_cut.lock().unwrap_or_else(PoisonError::into_inner);
-        if is_cut(&self.run_dir) {
+        if self.is_cut(&self.run_dir) {
             *was_cut = true;
             return Err(Error::new(ERROR_NOT_READY, "the storage path of this node is cut"));
         }
@@ -158,10 +168,6 @@ impl Drop for FolderDevice {
             let _ = fs::remove_file(connection_file(&self.folder, self.initiator.connection, kind));
         }
     }
-}
-
-fn is_cut(run_dir: &Path) -> bool {
-    run_dir.join(CUT_FILE).exists() || fs::read_to_string(run_dir.join(LINK_FILE)).is_ok_and(|text| text == UNREACHABLE)
 }
 
 fn connection_file(folder: &Path, connection: u64, kind: &str) -> PathBuf {

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use cluster_api::codes::win32::ERROR_NOT_SUPPORTED;
-use cluster_api::device::{DeviceAnswer, DeviceRequest, DeviceState, Initiator};
+use cluster_api::device::{DeviceAnswer, DeviceRequest, DeviceState, Initiator, folder_name};
 
 use super::folder_device::FolderDevice;
 use crate::{Context, Error, Result};
@@ -37,9 +37,7 @@ pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>> {
         let initiator = Initiator { node: context.node()?, connection };
         return Ok(Arc::new(MemoryDevice { resource: context.name().to_owned(), initiator }));
     }
-    // A digest, because a name may hold any character and be longer than a file's.
-    let digest = cluster_api::digest(cluster_api::DIGEST_BASIS, cluster_api::names::fold(context.name()).as_bytes());
-    let folder = monitor_folder("WOLFDEN_SHARED_DIR")?.join("devices").join(format!("{digest:08x}"));
+    let folder = monitor_folder("WOLFDEN_SHARED_DIR")?.join("devices").join(folder_name(context.name()));
     let run_dir = monitor_folder("WOLFDEN_RUN_DIR")?;
     Ok(Arc::new(FolderDevice::connect(folder, monitor_variable("WOLFDEN_NODE")?, run_dir)?))
 }

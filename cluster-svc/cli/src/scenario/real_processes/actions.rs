@@ -172,7 +172,20 @@ impl ScenarioCluster {
             }
         }
 
+        let known_limitations = lab.limitations;
         let lab = client.lab().await?;
+        let mut remarks = lab.limitations.clone();
+        remarks.retain(|limitation| !known_limitations.contains(limitation));
+        if fault == Fault::Heal
+            && let Some(node) = self.fetch_status().await?.quorate_node()
+        {
+            remarks.extend(lab_faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT)).await?.sentences());
+        }
+        for remark in remarks {
+            self.listener.with_transcript(|transcript| transcript.record_response(self.clock.now(), &remark));
+        }
+
+        self.cut_devices.clone_from(&lab.cut_devices);
         let is_frozen = |node: &LabNodeView| !node.is_running() && !node.is_stopped();
         self.update_host_check(|hosts, _| hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen)));
         let is_unplugged = |name: &str| lab.node(name).is_some_and(|node| !node.unplugged.is_empty());

@@ -116,7 +116,8 @@ impl ScenarioCluster {
             let (votes, _, _) = view.to_votes();
             let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
             let reachable = reachable.map(|v| cluster_api::NodeId(v.id)).collect();
-            let access = match running.iter().any(|p| !p.storage_cut) {
+            let is_cut = view.quorum_resource.as_ref().is_some_and(|witness| self.cut_devices.contains(witness));
+            let access = match !is_cut && running.iter().any(|p| !p.storage_cut) {
                 true => WitnessAccess::Owned,
                 false => WitnessAccess::Unreachable,
             };

@@ -134,6 +134,8 @@ struct ScenarioCluster {
     devices: BTreeMap<String, Witness>,
     /// The nodes that have a cut link or a pulled cable, or are linked to a node with one.
     cut_nodes: Vec<String>,
+    /// The devices that no node can reach.
+    cut_devices: Vec<String>,
     writes: u32,
     /// Names of the registry values whose writes were acknowledged.
     acknowledged: Vec<String>,
@@ -177,6 +179,7 @@ impl RealRunner {
             resources: BTreeMap::new(),
             devices: BTreeMap::new(),
             cut_nodes: Vec::new(),
+            cut_devices: Vec::new(),
             writes: 0,
             acknowledged: Vec::new(),
             last_write: None,

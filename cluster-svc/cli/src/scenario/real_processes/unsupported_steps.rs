@@ -1,7 +1,7 @@
 //! Detects up front what a lab of real processes cannot run.
 
 use cluster_api::Millis;
-use cluster_sim::fault::{Behaviour, Fault, ServiceFault};
+use cluster_sim::fault::{Behaviour, DeviceFault, Fault};
 use cluster_sim::scenario::Failure;
 use cluster_sim::scenario::script::{Action, Condition, Moment, Script, Setup, StepKind, WitnessMode};
 
@@ -55,14 +55,12 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
             Some("a lab always fences its witness; remove 'trusted', or run the scenario without --real".into())
         }
         StepKind::Action(Action::Fault(Fault::CustomWitness { .. })) => Some(NO_WITNESS_FAULTS.into()),
-        StepKind::Action(Action::Fault(Fault::Service {
-            kind: ServiceFault::KillService | ServiceFault::FreezeService,
-            ..
-        })) => {
-            Some("a lab kills and freezes whole nodes only; run the scenario in virtual time (without --real)".into())
-        }
         StepKind::Action(Action::Fault(
-            Fault::Device { .. }
+            Fault::Device {
+                fault:
+                    DeviceFault::Full(_) | DeviceFault::LosesReservation | DeviceFault::LosesData | DeviceFault::Slow(_),
+                ..
+            }
             | Fault::Store { .. }
             | Fault::KillNodeMonitor { .. }
             | Fault::SetBehaviour {
