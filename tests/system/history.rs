@@ -5,13 +5,14 @@
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use cluster_view::history::{
     Headline, HeadlineSeverity, History, IncidentKind, NodeStatus, QuorumStatus, RoleSpan, RoleStatus,
 };
+use rustix::process::Signal;
 use serde_json::{Value, json};
-use wolfden_tests::lab::{Lab, run_cli};
+use wolfden_tests::lab::{self, Lab, run_cli};
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups};
@@ -356,4 +357,24 @@ fn check_watch(test_dir: &TestDir, title: &str) {
     lines.for_each(drop);
     let status = child.wait().expect("it is a child");
     assert!(is_shown && is_sent && status.success(), "shown: {is_shown}, {status}");
+}
+
+#[test]
+fn incident_mentions_a_stall_of_the_computer_that_lengthened_it() {
+    let test_dir = TestDir::new();
+    let lab = Lab::up(&test_dir, 1);
+    groups::create(&lab, "G");
+    groups::create_resource(&lab, "G", "App", "Generic Application", json!({ "CommandLine": "sleep 600" }));
+    groups::bring_online(&lab, "G");
+    lab.node_action("n1", "kill");
+
+    // With its only node dead, the lab is a single process.
+    lab::signal(lab.pid(), Signal::STOP);
+    std::thread::sleep(Duration::from_secs(2));
+    lab::signal(lab.pid(), Signal::CONT);
+    lab.node_action("n1", "start");
+    lab.wait_for_state("/groups/G", "Online");
+    let report = String::from_utf8(run_cli(&test_dir, &["events", "--why"]).stdout).expect("text");
+    assert!(report.contains(" s in which the lab's computer was stalled"), "{report}");
+    lab.shutdown();
 }

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use cluster_server::rest::handlers::history::records_path;
 use cluster_server::rest::history_collector::RecordSource;
 use cluster_view::history::{Cuts, Fact, NodeRecords, Process, RecordCursor};
-use wolfden_os::process_info;
+use wolfden_os::{lab_clock, process_info};
 
 use super::lab_state::LabState;
 use super::node_process::ServiceProcess;
@@ -23,6 +23,9 @@ const BACKGROUND_INTERVAL: Duration = Duration::from_secs(10);
 const LAST_RECORDS_TIMEOUT: Duration = Duration::from_millis(150);
 /// How often the monitors of a frozen service are checked. A new owner starts at least 100 ms after their death.
 const FENCING_INTERVAL: Duration = Duration::from_millis(20);
+/// How often the lab's clock is compared with the system's, and the least difference that is recorded.
+const STALL_INTERVAL: Duration = Duration::from_millis(500);
+const MIN_STALL_MS: u64 = 250;
 /// How often a node that is stopping is asked.
 const STOPPING_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -83,6 +86,21 @@ pub(super) async fn collect_in_background(lab: Arc<LabState>) {
     while !lab.state().is_stopping {
         lab.history.collect(&lab).await;
         tokio::time::sleep(BACKGROUND_INTERVAL).await;
+    }
+}
+
+/// Records the time that the lab's clock leaves out, until the lab stops.
+pub(super) async fn record_stalls(lab: Arc<LabState>) {
+    let read_clocks = || (lab_clock::system_ms(), lab.clock_keeper.now_ms());
+    let (mut last_system_ms, mut last_lab_ms) = read_clocks();
+    while !lab.state().is_stopping {
+        tokio::time::sleep(STALL_INTERVAL).await;
+        let (system_ms, lab_ms) = read_clocks();
+        let length_ms = (system_ms - last_system_ms).saturating_sub(lab_ms - last_lab_ms);
+        if length_ms >= MIN_STALL_MS {
+            lab.history.record(Fact::Stalled { length_ms });
+        }
+        (last_system_ms, last_lab_ms) = (system_ms, lab_ms);
     }
 }
 

@@ -332,6 +332,7 @@ impl RunningLab {
             }
         }
         tokio::spawn(history::collect_in_background(Arc::clone(state)));
+        tokio::spawn(history::record_stalls(Arc::clone(state)));
         Ok(true)
     }
 

@@ -413,7 +413,7 @@ fn nodes_that_die_together_are_both_reported() {
 /// The history that the other nodes have without a lab: no faults, and `lost` last answered at `at`.
 fn without_lab(run: &Run, lost: &str, at: u64) -> History {
     let is_known = |record: &Record| match &record.fact {
-        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) => false,
+        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) | Fact::Stalled { .. } => false,
         Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
         Fact::LastHeard { node } | Fact::Delayed { node, .. } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,
@@ -500,4 +500,27 @@ fn nodes_that_join_because_of_a_death_are_part_of_its_incident() {
         "cut n1 n3\nafter 6s\ncut n1 n2\nafter 20s\nexpect Web Online on n1\nkill n1\nafter 60s\nexpect n3 Up\n";
     let history = play_checked(&format!("{setup}begin\n{faults}")).history;
     assert_eq!(titles(&history).last(), Some(&"n1 was killed"), "{}", describe(&history));
+}
+
+#[test]
+fn outage_is_blamed_on_its_cause_and_not_on_a_later_harmless_fault() {
+    let link = ("cut n2 n5", "The link between n2 and n5 was cut");
+    let deaths = ("kill n1 n2 n3", "n1, n2 and n3 were killed");
+    let cases = [
+        (link, "cut storage of n1"),
+        (link, "cut storage of n5"),
+        (link, "cut network 2 n1 n3"),
+        (link, "cut network 2 of n5"),
+        (link, "stop n4"),
+        (link, "cut n3 n4\nwait 4s\nrestore n3 n4"),
+        (deaths, "cut storage of n5"),
+        (deaths, "cut n1 n5"),
+        (deaths, "unplug n2"),
+    ];
+    for ((cause, title), harmless) in cases {
+        let setup = "nodes 5 networks 2 timing real\ngroup Web on n5\nresource App in Web\nonline Web\nbegin";
+        let Run { history, .. } = play_checked(&format!("{setup}\n{cause}\nwait 10s\n{harmless}\nwait 90s\n"));
+        let blamed = history.incidents.iter().find(|incident| incident.roles == ["Web"]);
+        assert_eq!(blamed.map(|incident| incident.title.as_str()), Some(title), "{harmless}\n{}", describe(&history));
+    }
 }

@@ -6,7 +6,7 @@ use cluster_api::{Guid, names};
 use cluster_engine::{Activity, Lineage};
 
 use super::headline::HeadlineContent;
-use super::incidents::{Incidents, Item, NodeDelay, StepKind};
+use super::incidents::{ActiveCut, Incidents, Item, NodeDelay, StepKind};
 use super::nodes::{NodeTrack, Votes};
 use super::output::{
     CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus, WitnessSpan, WitnessStatus,
@@ -111,6 +111,7 @@ impl HistoryState {
             Fact::Process { node, state } => self.on_process(node, *state),
             Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
+            Fact::Stalled { length_ms } => self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at),
             Fact::Delayed { node, delay, length_ms } => {
                 self.incidents.add_delay(NodeDelay {
                     node: node.clone(),
@@ -217,7 +218,8 @@ impl HistoryState {
             return;
         }
         if !restored.is_empty() {
-            let number = self.incidents.for_repair(self.now, self.incidents.of_cuts);
+            let of_fault = self.incidents.active_cuts.iter().rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
+            let number = self.incidents.for_repair(self.now, of_fault.map(|cut| cut.incident));
             self.incidents.add(
                 number,
                 self.now,
@@ -225,11 +227,16 @@ impl HistoryState {
                 Item { cuts: Some(Box::new(restored)), ..Item::default() },
             );
         }
+
+        self.incidents.active_cuts.retain_mut(|cut| {
+            let ended = cut.cuts.without(cuts);
+            cut.cuts = cut.cuts.without(&ended);
+            !cut.cuts.is_empty()
+        });
         if !made.is_empty() {
-            let item = Item { cuts: Some(Box::new(made)), ..Item::default() };
-            self.incidents.of_cuts = Some(self.incidents.add_cause(self.now, StepKind::Cut, item));
-        } else if cuts.is_empty() {
-            self.incidents.of_cuts = None;
+            let item = Item { cuts: Some(Box::new(made.clone())), ..Item::default() };
+            let incident = self.incidents.add_cause(self.now, StepKind::Cut, item);
+            self.incidents.active_cuts.push(ActiveCut { incident, since: self.now, cuts: made });
         }
     }
 

@@ -28,14 +28,22 @@ pub(super) struct Incidents {
     list: VecDeque<Draft>,
     /// The incident in which quorum was lost, while it is.
     pub(super) of_quorum: Option<u64>,
-    /// That of the latest cut, while anything is cut.
-    pub(super) of_cuts: Option<u64>,
+    /// What is cut now, oldest first.
+    pub(super) active_cuts: Vec<ActiveCut>,
     /// That in which quorum was last forced.
     pub(super) of_forcing: Option<u64>,
     /// The time and the incident of the last action, if that was a repair.
     last_repair: Option<(u64, u64)>,
     /// The delays that may explain a step that is still to come.
     recent_delays: Vec<NodeDelay>,
+}
+
+/// What remains of one cut.
+#[derive(Clone, Debug)]
+pub(super) struct ActiveCut {
+    pub(super) incident: u64,
+    pub(super) since: u64,
+    pub(super) cuts: Cuts,
 }
 
 /// A time during which a node was held up.
@@ -80,6 +88,8 @@ pub(super) struct Draft {
     /// The longest outage of each role that has ended.
     pub(super) ended: BTreeMap<String, Outage>,
     pub(super) is_quorum_lost: bool,
+    /// How much of its outages the lab's computer was stalled.
+    pub(super) stalled_ms: u64,
 }
 
 /// One kind of thing that happened, to one object or several.
@@ -326,6 +336,16 @@ impl Incidents {
         }
         self.recent_delays.retain(|earlier| earlier.until + SAME_INCIDENT_MS >= delay.until);
         self.recent_delays.push(delay);
+    }
+
+    /// Adds a stall of the lab's computer to the incidents whose outages it has lengthened.
+    pub(super) fn add_stall(&mut self, from: u64, until: u64) {
+        for draft in &mut self.list {
+            let ended = draft.ended.values().map(|outage| (outage.from, outage.to.unwrap_or(until)));
+            let outages = ended.chain(draft.away.values().map(|since| (*since, until)));
+            let overlaps = outages.map(|(start, end)| end.min(until).saturating_sub(start.max(from)));
+            draft.stalled_ms += overlaps.max().unwrap_or(0);
+        }
     }
 
     /// Adds a forced quorum. It takes the place of the start of that node in the incident `of_node`.

@@ -6,9 +6,9 @@ use cluster_engine::{Lineage, MembershipPhase};
 
 use super::WITNESS;
 use super::fold::HistoryState;
-use super::incidents::{Item, StepKind};
+use super::incidents::{ActiveCut, Item, StepKind};
 use super::output::{NodeStatus, QuorumStatus, WitnessStatus};
-use super::record::{Member, MemberState, Membership, NodeReport, Process};
+use super::record::{Cuts, Member, MemberState, Membership, NodeReport, Process};
 use super::spans::Spans;
 use super::text::{format_duration, nodes};
 
@@ -545,7 +545,7 @@ impl HistoryState {
             || !matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let own = node.incident.filter(|_| is_own || node.status() == Some(NodeStatus::Unknown));
         let of_forcing = self.incidents.of_forcing.filter(|_| self.is_superseded(node));
-        let number = own.or(self.incidents.of_quorum).or_else(|| self.latest_fault_in_force()).or(of_forcing);
+        let number = own.or(self.incidents.of_quorum).or_else(|| self.fault_that_isolates(name)).or(of_forcing);
         // A node notices the end of its lease only after it is thawed.
         let number = number.or_else(|| self.incidents.just_repaired(self.now));
         let number =
@@ -562,10 +562,43 @@ impl HistoryState {
         node.report.as_ref().is_some_and(|report| Some(report.lineage) < newest)
     }
 
-    /// The latest incident whose fault has not been repaired.
+    /// The incident of the fault that has most likely cost a running node its contact with the cluster.
+    pub(super) fn fault_that_isolates(&self, name: &str) -> Option<u64> {
+        let (detection_ms, grace_ms) = self.membership().map_or((0, 0), |known| (known.detection_ms, known.grace_ms));
+        let report = self.nodes.get(name).and_then(NodeTrack::current_report);
+        let is_unplugged = report.is_some_and(|report| report.is_cut_off_from_clients);
+        let is_own_link = |link: &(String, String)| {
+            (link.0 == name || link.1 == name) && self.is_running(&link.0) && self.is_running(&link.1)
+        };
+        let is_own = |cut: &&ActiveCut| {
+            cut.cuts.links.iter().any(is_own_link) || (is_unplugged && cut.cuts.cables.contains(name))
+        };
+        // A cut takes the detection time to be noticed, and as long again to be resolved. The node has survived older ones.
+        let is_taking_effect = |cut: &&ActiveCut| self.now <= cut.since + 2 * detection_ms + grace_ms;
+
+        let own = self.incidents.active_cuts.iter().filter(is_own).rfind(is_taking_effect);
+        own.map(|cut| cut.incident).or_else(|| self.latest_fault_in_force())
+    }
+
+    /// The latest incident whose fault has not been repaired, and can affect membership or quorum.
     pub(super) fn latest_fault_in_force(&self) -> Option<u64> {
         let is_faulty = |node: &&NodeTrack| node.is_unhealthy() && node.status() != Some(NodeStatus::Evicted);
-        self.nodes.values().filter(is_faulty).filter_map(|node| node.incident).chain(self.incidents.of_cuts).max()
+        let of_nodes = self.nodes.values().filter(is_faulty).filter_map(|node| node.incident);
+        let cuts = self.incidents.active_cuts.iter().filter(|cut| self.can_affect_quorum(&cut.cuts));
+        of_nodes.chain(cuts.map(|cut| cut.incident)).max()
+    }
+
+    fn can_affect_quorum(&self, cuts: &Cuts) -> bool {
+        let mut links = cuts.links.iter().chain(&cuts.partial_links);
+        let affects_network = links.any(|(from, to)| self.is_running(from) && self.is_running(to))
+            || cuts.cables.iter().any(|node| self.is_running(node));
+        let affects_storage = !cuts.devices.is_empty() || cuts.storage.iter().any(|node| self.is_running(node));
+        let has_witness = self.membership().is_some_and(|membership| membership.witness.is_some());
+        affects_network || (affects_storage && has_witness) || !cuts.sites.is_empty()
+    }
+
+    fn is_running(&self, name: &str) -> bool {
+        self.nodes.get(name).is_some_and(|node| !node.is_ended())
     }
 
     // ---- quorum ----

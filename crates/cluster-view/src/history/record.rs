@@ -55,6 +55,8 @@ pub enum Fact {
     Cuts(Cuts),
     /// From a node: it was held up for this long, until the time of the record.
     Delayed { node: String, delay: Delay, length_ms: u64 },
+    /// From a lab: its computer was paused or overloaded for this long, until about the time of the record.
+    Stalled { length_ms: u64 },
 }
 
 /// What held a node up.

@@ -113,6 +113,7 @@ impl CompactedState {
             | Fact::RecordsEnd { .. }
             | Fact::LastHeard { .. }
             | Fact::Delayed { .. }
+            | Fact::Stalled { .. }
             | Fact::Process { .. }
             | Fact::NodeDeleted { .. }
             | Fact::Cuts(_) => {}

@@ -450,7 +450,8 @@ impl HistoryState {
             ..Item::named(&failed.name)
         };
         let of_node = self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        match track.current_incident().or(of_node) {
+        let of_device = self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
+        match track.current_incident().or(of_node).or(of_device.map(|cut| cut.incident)) {
             Some(number) => self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item),
             None => track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item)),
         }
@@ -714,7 +715,7 @@ impl HistoryState {
         }
         // What stops without being told to, and without a failure, has come to the end of its node's lease.
         let is_lease_over = after != RoleStatus::Stopping || is_unhealthy;
-        let known = self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).filter(|_| is_lease_over);
+        let known = self.fault_that_isolates(node).or(self.incidents.just_repaired(self.now)).filter(|_| is_lease_over);
         known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
 }

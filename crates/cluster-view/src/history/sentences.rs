@@ -50,8 +50,19 @@ impl Draft {
             longest_outage_ms: lengths.max(),
             is_quorum_lost: self.is_quorum_lost,
             causes: causes.map(Step::cause).collect(),
-            steps: self.steps.iter().map(Step::describe).collect(),
+            steps: self.describe_steps(),
         })
+    }
+
+    fn describe_steps(&self) -> Vec<IncidentStep> {
+        let mut steps: Vec<IncidentStep> = self.steps.iter().map(Step::describe).collect();
+        if let Some(last) = steps.last_mut()
+            && self.stalled_ms > 0
+        {
+            let length = format_duration(self.stalled_ms);
+            last.text.add(text!("The downtime includes {} in which the lab's computer was stalled.", length));
+        }
+        steps
     }
 
     /// The objects of all steps of one kind.
