@@ -524,3 +524,11 @@ fn outage_is_blamed_on_its_cause_and_not_on_a_later_harmless_fault() {
         assert_eq!(blamed.map(|incident| incident.title.as_str()), Some(title), "{harmless}\n{}", describe(&history));
     }
 }
+
+#[test]
+fn manual_restart_is_called_a_restart_however_slow_the_resource_is() {
+    let Run { history, .. } = play("App takes 3s offline\nApp takes 3s online\nrestart App\nafter 10s");
+    assert_eq!(titles(&history), ["Web was restarted manually"]);
+    let Run { history, .. } = play("offline App\nafter 5s\nonline App\nafter 10s");
+    assert_eq!(titles(&history), ["Web was taken offline"]);
+}

@@ -119,6 +119,8 @@ pub(super) struct Item {
     pub(super) is_paused: bool,
     /// `node` is not, but cannot host the role, nor can any other.
     pub(super) has_no_host: bool,
+    /// The role was brought online right after it was taken offline.
+    pub(super) is_restart: bool,
     pub(super) reasons: Vec<String>,
     pub(super) why: Vec<String>,
     pub(super) cuts: Option<Box<Cuts>>,

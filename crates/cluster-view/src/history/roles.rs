@@ -47,11 +47,18 @@ pub(super) struct RoleTrack {
     stop_reason: Option<StopReason>,
 }
 
+/// As on Windows, a restart is two requests. They count as one if the role is offline for less than this in between.
+const RESTART_GAP_MS: u64 = 1_000;
+
 #[derive(Clone, Debug)]
 struct OfflineRequest {
     incident: u64,
     /// When the role stopped serving; `None` while it still does.
     stopped_at: Option<u64>,
+    /// When all of its resources had stopped.
+    offline_at: Option<u64>,
+    /// It was started again at once, as `cluster resource restart` does.
+    is_restart: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -465,7 +472,7 @@ impl HistoryState {
         }
         let item = Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
         let incident = self.incidents.add_cause(self.now, StepKind::OfflineAsked, item);
-        track.offline = Some(OfflineRequest { incident, stopped_at: None });
+        track.offline = Some(OfflineRequest { incident, stopped_at: None, offline_at: None, is_restart: false });
         self.counts.last_offline = None;
     }
 
@@ -603,14 +610,23 @@ impl HistoryState {
 
     /// Notes when a role that was taken offline stops serving, and tells when it serves again.
     fn follow_offline_request(&mut self, id: Guid, track: &mut RoleTrack, placement: &Placement) {
+        let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
+        if let Some(request) = &mut track.offline {
+            if is_wanted {
+                request.is_restart |= request.offline_at.is_none_or(|at| self.now < at + RESTART_GAP_MS);
+            } else if placement.status == RoleStatus::Offline {
+                request.offline_at.get_or_insert(self.now);
+            }
+        }
         if !placement.status.is_serving() {
             if let Some(request) = &mut track.offline {
                 request.stopped_at.get_or_insert(self.now);
             }
             return;
         }
-        let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
-        let Some(OfflineRequest { incident, stopped_at: Some(at) }) = track.offline.take_if(|_| is_wanted) else {
+        let Some(OfflineRequest { incident, stopped_at: Some(at), is_restart, .. }) =
+            track.offline.take_if(|_| is_wanted)
+        else {
             return;
         };
         let (node, detail) = (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
@@ -618,7 +634,7 @@ impl HistoryState {
             incident,
             self.now,
             StepKind::BroughtOnline,
-            Item { node, detail, ..Item::named(&track.name) },
+            Item { node, detail, is_restart, ..Item::named(&track.name) },
         );
         self.counts.last_offline = Some((track.name.clone(), self.now - at));
     }

@@ -32,7 +32,16 @@ impl Draft {
         }
         let moves = self.moves();
         let is_move = first.kind == StepKind::MoveAsked && !moves.is_empty();
-        let title = if is_move { describe_moves(&moves) } else { list(leading.iter().map(Step::clause).collect()) };
+        let is_restarted =
+            |role: &Item| self.items(StepKind::BroughtOnline).any(|item| item.name == role.name && item.is_restart);
+        let is_restart = first.kind == StepKind::OfflineAsked && leading[0].items.iter().all(is_restarted);
+        let title = if is_move {
+            describe_moves(&moves)
+        } else if is_restart {
+            text!("{} {} restarted manually", leading[0].subject(), leading[0].word("was", "were"))
+        } else {
+            list(leading.iter().map(Step::clause).collect())
+        };
         let lengths =
             self.ended.values().map(|outage| outage.length(now)).chain(self.away.values().map(|from| now - from));
         let causes = self.steps.iter().filter(|step| step.kind.phase() == IncidentPhase::Cause);
