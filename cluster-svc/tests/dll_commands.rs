@@ -189,8 +189,10 @@ fn every_case_is_failed_by_some_fault() {
     let cross_cutting_cases = ["300 ms", "forbidden calls", "nothing to complain about"];
     let baseline = verdicts(library, "none", "");
     let mut cases: Vec<&str> = baseline.iter().map(|(name, ..)| name.as_str()).collect();
-    // The library has no application that could be damaged.
-    let expected = |name: &str| if name == "damage while online" { "not run" } else { "passed" };
+    // The library has no properties of its own, no Arbitrate, no process and no application that could be damaged.
+    let inapplicable = ["wrong values", "arbitrate and release", "monitor killed", "damage "];
+    let expected =
+        |name: &str| if inapplicable.iter().any(|case| name.starts_with(case)) { "not run" } else { "passed" };
     assert!(baseline.iter().all(|(name, verdict, _)| verdict == expected(name)), "without a fault: {baseline:#?}");
     cases.retain(|name| !cross_cutting_cases.contains(name) && !FAULTS.iter().any(|(_, case, _)| case == name));
     assert_eq!(cases, CASES_OF_THE_VERIFIER, "no fault is known for these");

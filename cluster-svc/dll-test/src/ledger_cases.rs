@@ -279,7 +279,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     let Some(started) = first.activity()?.running.into_iter().find(|running| running.kind == Kind::Process) else {
         first.offline(id)?;
         fixture.close(first, id)?;
-        return Ok("it starts no process".into());
+        return Err(Skipped("the type starts no process").into());
     };
     let survivors = first.kill_monitor_alone(STOP_TIMEOUT);
     if survivors.is_empty() {

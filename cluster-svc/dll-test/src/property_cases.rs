@@ -23,7 +23,7 @@ use super::fixture::{CaseFixture, quiet_timing};
 use super::footprint::Footprint;
 use super::instrumentation::STOP_TIMEOUT;
 use super::monitor_harness::Harness;
-use super::{Case, CaseResult};
+use super::{Case, CaseResult, Skipped};
 
 const MAX_PROPERTIES: usize = 12;
 /// How long Online may try with a value that perhaps cannot work.
@@ -224,7 +224,7 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
     }
     fixture.close(restarted, id)?;
     fixture.close(second, id)?;
-    Ok(format!("{count} properties changed"))
+    Ok(format!("{count} {} changed", if count == 1 { "property" } else { "properties" }))
 }
 
 /// Whether the library checks properties itself. The monitor's default processing stores anything.
@@ -238,7 +238,7 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     fixture.evidence.lock().is_injecting_faults = true;
     if !checks_properties(&mut harness, id)? {
         fixture.close(harness, id)?;
-        return Ok("it leaves its properties to the monitor".into());
+        return Err(Skipped("the type leaves its properties to the monitor").into());
     }
     let (properties, mut count) = (writable(&mut harness, id)?, 0);
     for property in &properties {

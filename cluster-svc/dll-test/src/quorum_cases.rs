@@ -14,7 +14,7 @@ use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
 use super::fixture::{CaseFixture, describe_status, expect_status};
 use super::ledger_cases::expect_no_leak;
 use super::monitor_harness::{Harness, test_timing};
-use super::{Case, CaseResult};
+use super::{Case, CaseResult, Skipped};
 
 /// Time limit of Arbitrate: below the harness's response timeout and below QuorumArbitrationTimeMax (20 s).
 const ARBITRATION_LIMIT_MS: u64 = 15_000;
@@ -62,7 +62,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     let mut owner = open_for_arbitration(fixture, 1, id)?;
     if !is_quorum_capable(&mut owner, id)? {
         fixture.close(owner, id)?;
-        return Ok("not quorum-capable".into());
+        return Err(Skipped("the type is not quorum-capable").into());
     }
     if owner.instrumentation.is_some() {
         expect_no_leak(&mut owner, "Arbitrate and Release", |harness| {

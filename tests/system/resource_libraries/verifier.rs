@@ -160,8 +160,16 @@ fn check_correct(library: &Path, type_name: &str, properties: &[&str]) -> Option
     (1..=wolfden_tests::verifier_runs()).find_map(|seed| {
         let output = dll_test(library, type_name, properties, "", &["--seed", &seed.to_string()]);
         let text = combined_output(&output);
-        // Some types have no application that the verifier could damage.
-        let counts = format!("0 failed, {} not run", usize::from(text.contains("IsAlive was not tested")));
+        // Only the cases that do not apply to a type may be left out.
+        let reasons = [
+            "IsAlive was not tested",
+            "the type is not quorum-capable",
+            "the type leaves its properties",
+            "the type starts no process",
+            "the type has nothing to damage",
+        ];
+        let inapplicable: usize = reasons.iter().map(|reason| text.matches(reason).count()).sum();
+        let counts = format!("0 failed, {inapplicable} not run");
         (!output.status.success() || !text.contains(&counts) || text.contains("warning: when "))
             .then(|| format!("{type_name}, seed {seed}:\n{text}"))
     })
@@ -218,7 +226,7 @@ fn correct_daemon_survives_all_damage_and_a_passive_node_cannot_see_its_pid_file
 fn case_that_cannot_run_is_not_counted_as_passed() {
     let test_dir = TestDir::new();
     let library = spool(&test_dir, &[]);
-    for case in ["several at once", "schedules of two resources"] {
+    for case in ["several at once", "schedules of two resources", "arbitrat"] {
         let output = dll_test(&library, "Spool", &["Path={dir}/spool"], "", &["--only", case]);
         let text = combined_output(&output);
         assert!(output.status.success() && text.contains("0 failed, 1 not run"), "{text}");

@@ -159,7 +159,7 @@ fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
              Terminate removes",
         )
         .into()),
-        (0, _) => Ok("there is nothing to damage".into()),
+        (0, _) => Err(Skipped("the type has nothing to damage").into()),
         (count, _) => Ok(format!("{completed} of {count} trials, on {}", application.summary())),
     }
 }
