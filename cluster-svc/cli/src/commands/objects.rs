@@ -8,8 +8,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use cluster_api::registry::ValueType;
 use cluster_api::rpc::Kind;
+use cluster_client::rest::Call;
 use cluster_view::request::{Control, Dependencies, NewRule, NewSet, ObjectPatch, ResourceDetails};
-use cluster_view::{InterfaceView, PropertyView};
+use cluster_view::{Accepted, InterfaceView, PropertyView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -162,28 +163,77 @@ fn values_as_json(name: &str, results: &[(String, BTreeMap<String, PropertyView>
 pub(crate) async fn properties(session: &Session, kind: Kind, name: &str, values: &[String]) -> Result<()> {
     if !is_query(values) {
         let body = ObjectPatch { name: None, properties: Some(property_args::parse_common(kind, values)?) };
-        return session.change(session.client.patch_object(kind, name, &body)).await;
+        let call = session.client.patch_object(kind, name, &body);
+        return set_and_show(session, call, kind, name, PropertyScope::Common, values).await;
     }
     let results = fetch_properties(session, kind, name, PropertyScope::Common, values).await?;
-    session.print(&values_as_json(name, &results), || {
-        let mut text = String::new();
-        for (object, values) in results.iter() {
-            let mut rows = Vec::new();
-            for (property, p) in values {
-                let note = match (p.read_only, p.value == p.default) {
-                    (true, _) => "read-only",
-                    (false, true) => "default",
-                    (false, false) => "",
-                };
-                rows.push([property.clone(), output::format_value(&p.value), p.kind.clone(), note.to_owned()]);
-            }
-            if name == ALL_OBJECTS {
-                text.push_str(&format!("{object}:\n"));
-            }
-            text.push_str(&output::table(&["Name", "Value", "Type", ""], rows));
+    session.print(&values_as_json(name, &results), || format_properties(kind, name, &results))
+}
+
+fn format_properties(kind: Kind, name: &str, results: &PropertiesByObject) -> String {
+    let mut text = String::new();
+    for (object, values) in results.iter() {
+        let mut rows = Vec::new();
+        for (property, p) in values {
+            let note = match (p.read_only, p.value == p.default) {
+                (true, _) => "read-only",
+                (false, true) => "default",
+                (false, false) => "",
+            };
+            let meaning = meaning_of_max(kind, property).filter(|_| p.value == u32::MAX);
+            let value = meaning.map_or_else(|| output::format_value(&p.value), |meaning| format!("({meaning})"));
+            rows.push([property.clone(), value, p.kind.clone(), note.to_owned()]);
         }
-        text
+        if name == ALL_OBJECTS {
+            text.push_str(&format!("{object}:\n"));
+        }
+        text.push_str(&output::table(&["Name", "Value", "Type", ""], rows));
+    }
+    text
+}
+
+/// What 0xFFFFFFFF means for a common property, unless it is an ordinary number (docs/reference/data/common-properties.csv).
+fn meaning_of_max(kind: Kind, property: &str) -> Option<&'static str> {
+    Some(match (kind, property) {
+        (Kind::Group, "FailoverThreshold") => "number of nodes - 1",
+        (Kind::Group, "ResiliencyPeriod") => "from the cluster",
+        (Kind::Group, "DefaultOwner" | "FailbackWindowStart" | "FailbackWindowEnd")
+        | (Kind::Node, "NodeDrainTarget") => "none",
+        (Kind::GroupSet, "ReadyCount" | "StartupCount") => "all groups",
+        (Kind::Resource, "DeadlockTimeout" | "IsAlivePollInterval" | "LooksAlivePollInterval" | "PendingTimeout") => {
+            "from the resource type"
+        }
+        (Kind::Resource, "PersistentState") => "from the group",
+        (Kind::Resource, "RetryPeriodOnFailure") => "never",
+        _ => return None,
     })
+}
+
+/// Sends a change of properties, and prints their values as the cluster has stored them.
+async fn set_and_show(
+    session: &Session,
+    call: Call<Accepted>,
+    kind: Kind,
+    name: &str,
+    scope: PropertyScope,
+    assignments: &[String],
+) -> Result<()> {
+    if session.json || session.is_legacy {
+        return session.change(call).await;
+    }
+    let accepted = session.send_and_wait(call, session.wait).await?;
+
+    let names: Vec<String> =
+        assignments.iter().filter_map(|text| text.split(['=', ':']).next()).map(str::to_owned).collect();
+    let mut text = match (fetch_properties(session, kind, name, scope, &names).await, scope) {
+        (Ok(results), PropertyScope::Common) => format_properties(kind, name, &results),
+        (Ok(results), PropertyScope::Private) => format_parameters(&results),
+        // The change was made, but may have renamed the object or deleted the property.
+        (Err(_), _) => "Done.\n".to_owned(),
+    };
+    text.extend(accepted.note.iter().map(|note| format!("{note}\n")));
+    session.print_text(&text)?;
+    session.check_settled(&accepted)
 }
 
 /// Shows private properties with the columns of Get-ClusterParameter and their defaults, or sets those that are given.
@@ -192,16 +242,18 @@ pub(crate) async fn parameters(session: &Session, kind: Kind, name: &str, values
         return set_parameters(session, kind, name, values).await;
     }
     let results = fetch_properties(session, kind, name, PropertyScope::Private, values).await?;
-    session.print(&values_as_json(name, &results), || {
-        let rows = results.iter().flat_map(|(object, values)| {
-            values.iter().map(|(parameter, view)| {
-                let [value, default] = [&view.value, &view.default].map(output::format_value);
-                let note = if view.read_only { "read-only" } else { "" };
-                [object.clone(), parameter.clone(), value, view.kind.clone(), default, note.to_owned()]
-            })
-        });
-        output::table(&["Object", "Name", "Value", "Type", "Default", ""], rows)
-    })
+    session.print(&values_as_json(name, &results), || format_parameters(&results))
+}
+
+fn format_parameters(results: &PropertiesByObject) -> String {
+    let rows = results.iter().flat_map(|(object, values)| {
+        values.iter().map(|(parameter, view)| {
+            let [value, default] = [&view.value, &view.default].map(output::format_value);
+            let note = if view.read_only { "read-only" } else { "" };
+            [object.clone(), parameter.clone(), value, view.kind.clone(), default, note.to_owned()]
+        })
+    });
+    output::table(&["Object", "Name", "Value", "Type", "Default", ""], rows)
 }
 
 /// Sets private properties, and names those that this has created: a type that declares none also accepts a misspelt one.
@@ -209,7 +261,8 @@ async fn set_parameters(session: &Session, kind: Kind, name: &str, assignments: 
     let values = property_args::parse_private(assignments)?;
     // The note is optional, so a library that cannot list its properties does not hinder the change.
     let before = session.client.parameters(kind, name).await;
-    session.change(session.client.set_parameters(kind, name, &values)).await?;
+    let call = session.client.set_parameters(kind, name, &values);
+    set_and_show(session, call, kind, name, PropertyScope::Private, assignments).await?;
     let Ok(before) = before else { return Ok(()) };
     let after = session.client.parameters(kind, name).await.unwrap_or_default();
     for (created, view) in after.iter().filter(|(property, _)| !before.contains_key(*property)) {

@@ -256,9 +256,10 @@ fn changes_print_the_resulting_state() {
             n2   2  Up     0.1.0
             n3   3  Paused 0.1.0
             $ cluster group set Web Priority=3000 AntiAffinityClassNames=a,b
-            Name OwnerNode State
-            ---- --------- -----
-            Web  n1        Offline
+            Name                   Value Type
+            ----                   ----- ----
+            AntiAffinityClassNames a, b  REG_MULTI_SZ
+            Priority               3000  REG_DWORD
             $ cluster registry get Resources\00000000-0000-0000-0000-000000000011\Parameters
             Resources\00000000-0000-0000-0000-000000000011\Parameters, changed 2026-01-31T12:00:00.000Z
 
@@ -277,9 +278,9 @@ fn changes_print_the_resulting_state() {
             "list"=hex(7):61,00,00,00,62,00,00,00,00,00
 
             $ cluster resource params Web Site Port=8080
-            Name     State   OwnerGroup ResourceType
-            ----     -----   ---------- ------------
-            Web Site Offline Web        Generic Application
+            Object   Name Value Type      Default
+            ------   ---- ----- ----      -------
+            Web Site Port 8080  REG_DWORD 80
             The properties are stored; the resource uses them the next time it comes online (5024 ERROR_RESOURCE_PROPERTIES_STORED).
             $ cluster resource restart Web Site
             Name     State  OwnerGroup ResourceType
@@ -386,9 +387,9 @@ fn quorum_is_shown_explained_and_set() {
             If n1 or n2 fails next, the cluster stops.
             The cluster cannot currently tolerate the loss of any vote.
             $ cluster node properties n1 NodeWeight=0
-            Name ID State Version
-            ---- -- ----- -------
-            n1   1  Up    0.1.0
+            Name       Value Type
+            ----       ----- ----
+            NodeWeight 0     REG_DWORD
         "#]],
     );
 }
@@ -533,4 +534,12 @@ fn unreachable_cluster_is_reported_with_a_hint() {
             assert_eq!(error, Some(2), "{bad}");
         }
     });
+}
+
+#[test]
+fn property_with_all_bits_set_is_shown_with_its_meaning() {
+    let lines: &[&[&str]] = &[&["group", "create", "New"], &["group", "properties", "New"]];
+    let output = run_lines(&FakeBackend::new(), lines);
+    let threshold = output.lines().find(|line| line.starts_with("FailoverThreshold")).expect("it is listed");
+    assert!(threshold.contains("(number of nodes - 1)"), "{output}");
 }
