@@ -109,3 +109,16 @@ fn windows_programs_find_the_volume_on_drive_c() {
         cluster wine run "$PWD/lab/n2/run" cmd.exe /c 'echo hello >C:\ClusterStorage\Volume1\note'
         shows hello cat lab/shared/ClusterStorage/Volume1/note"#]);
 }
+
+#[requires(namespaces, ip)]
+#[test]
+fn disk_can_be_shared_while_it_is_still_coming_online() {
+    crate::platforms::run(&[r#"
+        cluster up --dir lab --nodes 1 --detach
+        cluster lab site A n1
+        cluster lab site B --witness
+        cluster lab link A B latency 100ms
+        shows OnlinePending cluster disk add 1
+        cluster disk share 'Cluster Disk 1'
+        cluster down"#]);
+}

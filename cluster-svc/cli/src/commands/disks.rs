@@ -1,12 +1,18 @@
 //! `cluster disk`.
 
+use std::time::Duration;
+
 use anyhow::Result;
 use cluster_view::DiskView;
 use cluster_view::request::{NewDiskResource, NewSharedVolume};
+use cluster_view::states::ResourceState;
 
 use crate::args::Disk;
 use crate::output;
 use crate::session::Session;
+
+const ONLINE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
     match verb {
@@ -29,12 +35,20 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
             })
         }
         Disk::Share { resource, volume } => {
+            // Right after `disk add`, the disk is still coming online. If that takes too long, the cluster refuses the change.
+            let _ = tokio::time::timeout(ONLINE_TIMEOUT, wait_while_starting(session, &resource)).await;
             session.change(session.client.share_disk(&resource, &NewSharedVolume { name: volume })).await
         }
         Disk::Unshare { resource } => session.change(session.client.unshare_disk(&resource)).await,
         Disk::Add { disk, name } => {
             session.bring_online(session.client.add_disk(&disk, &NewDiskResource { name })).await
         }
+    }
+}
+
+async fn wait_while_starting(session: &Session, resource: &str) {
+    while session.client.resource(resource).await.is_ok_and(|disk| disk.state == ResourceState::OnlinePending) {
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
