@@ -179,6 +179,12 @@ fn demo_does_what_the_forecast_says_and_reports_what_it_cannot_do() {
         cluster down"#]);
 }
 
+#[test]
+fn simulated_cloud_witness_has_the_type_of_a_real_one() {
+    let log = run(&TestDir::new(), &script(CLOUD_WITNESS, "cut witness", ""), &[]).log.join("\n");
+    assert!(log.contains("'Q' of type 'Cloud Witness'"), "{log}");
+}
+
 fn compare(cluster: &str, steps: &str) {
     let test_dir = TestDir::new();
     let expectations: String = possible_facts(cluster).iter().map(|fact| format!("expect {fact}\n")).collect();

@@ -6,7 +6,6 @@
 use cluster_api::rpc::Kind;
 use cluster_engine::quorum::{Advice, Layout};
 use cluster_engine::state::properties::Timing;
-use cluster_sim::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use cluster_sim::scenario::script::{AdminRequest, Setup, default_device_interval};
 use cluster_sim::scenario::{Runner, SimError, SimRunner};
 use cluster_sim::world::World;
@@ -28,7 +27,6 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
     if (current.model, &current.witness_site) != (layout.model, &layout.witness_site) {
         let name = NEW_WITNESS.to_owned();
         if let Some(kind) = layout.model.witness() {
-            register_device_types(&mut runner)?;
             let interval = Some(default_device_interval(kind, timing));
             runner.setup(&Setup::Device { name: name.clone(), kind, interval, is_cloud: false })?;
         }
@@ -50,24 +48,6 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
     // Each case reports for itself if the cluster keeps changing.
     let _ = world.settle();
     Ok(world)
-}
-
-/// The copy of a real cluster does not have the simulator's own types.
-fn register_device_types(runner: &mut SimRunner) -> Result<(), SimError> {
-    let state = runner.cluster_state().ok_or(SimError::NoNodeRuns)?;
-    for name in [DISK_TYPE, SHARE_TYPE] {
-        if !state.types.contains_key(&cluster_api::names::fold(name)) {
-            let create = Operation::CreateType {
-                name: name.to_owned(),
-                display_name: name.to_owned(),
-                dll_name: "simulated.dll".to_owned(),
-                looks_alive_ms: 5_000,
-                is_alive_ms: 60_000,
-            };
-            runner.request(create)?.map_err(SimError::Setup)?;
-        }
-    }
-    Ok(())
 }
 
 /// The recommendation. `advised` is the sweep of the advised configuration; `None` if that is the current one.

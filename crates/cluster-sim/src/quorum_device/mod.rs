@@ -22,6 +22,8 @@ pub use cluster_api::reservation::ArbitrationTiming;
 pub const DISK_TYPE: &str = "Simulated Disk";
 /// Name of the simulated share as a resource type.
 pub const SHARE_TYPE: &str = "Simulated Share";
+/// Name of the Cloud Witness type. Views recognize a cloud witness by it.
+pub const CLOUD_TYPE: &str = "Cloud Witness";
 /// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted takeovers.
 const MAX_STORES: usize = 4;
 

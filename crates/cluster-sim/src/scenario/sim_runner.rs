@@ -29,7 +29,7 @@ use super::script::{AdminRequest, Condition, DEFAULT_SEED, Moment, Setup, WriteO
 use crate::fault::{Fault, ServiceFault, SiteFault};
 use crate::invariants::{Invariants, Violation, acknowledged_writes};
 use crate::machine::Machine;
-use crate::quorum_device::{ArbitrationTiming, DISK_TYPE, SHARE_TYPE};
+use crate::quorum_device::{ArbitrationTiming, CLOUD_TYPE, DISK_TYPE, SHARE_TYPE};
 use crate::rng::Rng;
 use crate::world::{Observation, Replicas, START, World};
 
@@ -474,8 +474,21 @@ impl SimRunner {
         let span = interval.unwrap_or(default_device_interval(kind, self.timing));
         let (type_name, timing) = match kind {
             Witness::Disk => (DISK_TYPE, ArbitrationTiming::disk(span.0)),
+            Witness::FileShare if is_cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
             Witness::FileShare => (SHARE_TYPE, ArbitrationTiming::share(span.0)),
         };
+        // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the simulator's own types.
+        if !self.world()?.current_state()?.types.contains_key(&cluster_api::names::fold(type_name)) {
+            let register = Operation::CreateType {
+                name: type_name.to_owned(),
+                display_name: type_name.to_owned(),
+                dll_name: "simulated.dll".to_owned(),
+                looks_alive_ms: 5_000,
+                is_alive_ms: 60_000,
+            };
+            self.submit_setup(register, None)?;
+        }
+
         let id = self.world()?.next_guid();
         let group = self.find_group(DEVICE_GROUP)?;
         self.world()?.add_device(id, kind, timing).is_cloud = is_cloud;

@@ -9,7 +9,7 @@
 use cluster_api::call::Cause;
 use cluster_api::codes::events::{
     RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE, RCM_RESOURCE_EMBEDDED_FAILURE,
-    RCM_RESOURCE_FAILURE, SERVICE_WITNESS_FAILOVER_ATTEMPT,
+    RCM_RESOURCE_FAILURE, RES_DISK_RESERVATION_LOST, SERVICE_WITNESS_FAILOVER_ATTEMPT,
 };
 use cluster_api::{Guid, Level, NodeId, Refusal};
 
@@ -52,6 +52,24 @@ impl RuledOut {
 }
 
 impl ClusterState {
+    /// Logs the event of the resource's own type for a failure, if there is one, and then event 1069.
+    fn log_resource_failure(&self, id: Guid, group_name: &str, cause: &Cause, effects: &mut Effects) {
+        let Some(resource) = self.resources.get(&id) else { return };
+        let name = &resource.config.name;
+        let mut error = cause.to_string();
+        if let Some((event, text, parameters)) = resource_failure_events::parse_event(cause, name) {
+            text.trim_end_matches('.').clone_into(&mut error);
+            let notice = effects.log_resource(Level::Error, name, text);
+            // A node logs the loss of the witness disk itself, because it may lose quorum before this failure is committed.
+            let is_logged = event == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
+            if !is_logged {
+                (notice.event, notice.parameters) = (Some(event), parameters);
+            }
+        }
+        let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
+        effects.log_event::<RCM_RESOURCE_FAILURE>(&[name, group_name, &resource.config.type_name, &error, &code]);
+    }
+
     /// Applies the restart policy to a resource that has failed and been terminated.
     pub(in crate::state) fn on_resource_failed(&mut self, id: Guid, cause: Cause, effects: &mut Effects) {
         let Some(resource) = self.resources.get(&id) else { return };
@@ -64,15 +82,7 @@ impl ClusterState {
         let is_moving = group.moving.is_some();
         let ruled_out = RuledOut::by(&cause);
         let (group_id, at) = (group.id, effects.at);
-        let type_name = &resource.config.type_name;
-        let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
-        let mut error = cause.to_string();
-        if let Some((event, text, parameters)) = resource_failure_events::parse_event(&cause, &name) {
-            text.trim_end_matches('.').clone_into(&mut error);
-            let notice = effects.log_resource(Level::Error, &name, text);
-            (notice.event, notice.parameters) = (Some(event), parameters);
-        }
-        effects.log_event::<RCM_RESOURCE_FAILURE>(&[&name, &group_name, type_name, &error, &code]);
+        self.log_resource_failure(id, &group_name, &cause, effects);
 
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.last_cause = Some(cause);
