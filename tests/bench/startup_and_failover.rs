@@ -131,7 +131,7 @@ pub(crate) const ROWS: &[Benchmark] = &[
                 measure: corosync::measure_idle_cpu,
             },
         ],
-        target: Target::AtMost(5.0),
+        target: Target::AtMost(10.0),
     },
     Benchmark {
         name: "CPU of 16 idle nodes",

@@ -3,10 +3,20 @@
 use super::{proc_path, read_proc};
 
 /// Whether the calling thread is known to be the only one on this computer that is running or waiting for a CPU.
+#[cfg(unix)]
 #[must_use]
 pub fn is_only_runnable_thread() -> bool {
+    use std::fs::File;
+    use std::os::unix::fs::FileExt;
+    use std::sync::LazyLock;
+
+    // The file is read many times a second, and opening it costs more than reading it.
+    static LOAD_AVERAGE: LazyLock<Option<File>> = LazyLock::new(|| File::open(proc_path("loadavg")?).ok());
+    let Some(file) = LOAD_AVERAGE.as_ref() else { return false };
+    let mut line = [0; 128];
+    let length = file.read_at(&mut line, 0).unwrap_or(0);
     // The fourth field is RUNNABLE/TOTAL; see proc_loadavg(5).
-    read_proc("loadavg").is_some_and(|text| text.contains(" 1/"))
+    String::from_utf8_lossy(&line[..length]).contains(" 1/")
 }
 
 /// The CPU time of a process's main thread in milliseconds, if that thread is running or waiting for a CPU.

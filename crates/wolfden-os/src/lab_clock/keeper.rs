@@ -14,14 +14,16 @@ use super::{ClockState, LabClock, system_ms};
 use crate::extras::scheduler;
 
 /// How often the keeper moves the horizon.
-const TICK: Duration = Duration::from_millis(25);
+const TICK_MS: u64 = 25;
+/// The same while nothing else on the computer needs a CPU.
+const IDLE_TICK_MS: u64 = 50;
 /// How far ahead it puts the horizon, and so the most that a stall counts. Together with the tick that it takes to notice a
 /// starved process, this is less than the 100 ms that a watchdog has for fencing a lab's node.
 const LEAD_MS: u64 = 60;
 /// How long a process may hold the clock without sleeping in between.
 const MAX_HOLD_MS: u64 = 10_000;
-/// The processes that may hold the clock are listed once per this many ticks.
-const TICKS_PER_LISTING: u64 = 20;
+/// How long the list of the processes that may hold the clock is reused.
+const LISTING_INTERVAL_MS: u64 = 500;
 /// How often a standby keeper checks that the clock is kept.
 const STANDBY_INTERVAL: Duration = Duration::from_millis(250);
 /// A standby keeper takes over after this many checks without a tick. It counts checks because a stall delays them too.
@@ -71,21 +73,23 @@ impl ClockKeeper {
         let (stop, stopped) = channel();
         thread::Builder::new().name("lab-clock".into()).spawn(move || {
             let mut processes: BTreeMap<i32, CpuDemand> = BTreeMap::new();
-            let mut ticks: u64 = 0;
-            while stopped.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
-                if ticks.is_multiple_of(TICKS_PER_LISTING) {
-                    let listed = list_processes().into_iter();
-                    processes = listed.map(|pid| (pid, processes.remove(&pid).unwrap_or_default())).collect();
-                }
-                ticks += 1;
+            let mut next_listing_ms = 0;
+            let mut pace = Pace::Busy;
+            while stopped.recv_timeout(pace.interval()) == Err(RecvTimeoutError::Timeout) {
                 // On an idle computer, this one read replaces a read for each process.
                 let is_idle = scheduler::is_only_runnable_thread();
+                if !is_idle && system_ms() >= next_listing_ms {
+                    let listed = list_processes().into_iter();
+                    processes = listed.map(|pid| (pid, processes.remove(&pid).unwrap_or_default())).collect();
+                    next_listing_ms = system_ms() + LISTING_INTERVAL_MS;
+                }
                 let limits = processes.iter_mut().filter_map(|(pid, demand)| {
                     let cpu_ms = if is_idle { None } else { scheduler::cpu_ms_if_runnable(*pid) };
                     demand.sample(system_ms(), cpu_ms)
                 });
+                let limit_ms = limits.chain(pace.sample(is_idle)).min();
                 // If the file cannot be written, the clock stands still until it can.
-                let _ = publish_tick(&file, limits.min().unwrap_or(u64::MAX));
+                let _ = publish_tick(&file, limit_ms.unwrap_or(u64::MAX));
             }
         })?;
         Ok(ClockKeeper { clock, _stop: stop })
@@ -112,7 +116,7 @@ pub fn run_standby_keeper(clock: &LabClock) -> io::Result<std::convert::Infallib
     let mut last_seen = ClockState::default();
     let mut missed_checks = 0;
     loop {
-        thread::sleep(if missed_checks < STANDBY_CHECKS { STANDBY_INTERVAL } else { TICK });
+        thread::sleep(if missed_checks < STANDBY_CHECKS { STANDBY_INTERVAL } else { Pace::Busy.interval() });
         let state = ClockState::read(&file).unwrap_or(last_seen);
         if state.lab_ms < last_seen.lab_ms {
             // A keeper that was suspended in the middle of a tick has written an old state. If this fails, it is retried.
@@ -133,6 +137,30 @@ fn publish_tick(file: &File, limit_ms: u64) -> io::Result<ClockState> {
     let state = ClockState::read(file)?.tick(system_ms(), limit_ms);
     state.write(file)?;
     Ok(state)
+}
+
+/// How often the keeper ticks. Waking up is most of its cost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Pace {
+    Busy,
+    Idle,
+}
+
+impl Pace {
+    fn interval(self) -> Duration {
+        match self {
+            Pace::Busy => Duration::from_millis(TICK_MS),
+            Pace::Idle => Duration::from_millis(IDLE_TICK_MS),
+        }
+    }
+
+    /// Adapts to the computer's load. Returns how far the horizon may move in this tick, or `None` for no limit.
+    fn sample(&mut self, is_idle: bool) -> Option<u64> {
+        let was_idle = *self == Pace::Idle;
+        *self = if is_idle { Pace::Idle } else { Pace::Busy };
+        // A process may have been starved for all of the long interval, which must cost it no more than a short one.
+        (was_idle && !is_idle).then_some(TICK_MS)
+    }
 }
 
 /// Tracks whether a thread gets the CPU time that it asks for.
@@ -205,12 +233,16 @@ mod tests {
         assert_eq!(START.tick(30_000, u64::MAX).time_at(30_010), 1_070);
     }
 
-    /// The lab time that passes in `real_ms`, while `cpu_ms` describes a thread at each real time.
+    /// The lab time that passes in `real_ms`, while `cpu_ms` describes the computer's only other thread at each real time.
     fn lab_time_after(real_ms: u64, cpu_ms: impl Fn(u64) -> Option<u64>) -> u64 {
         let mut demand = CpuDemand::default();
+        let mut pace = Pace::Busy;
         let mut state = START;
-        for now in (0..=real_ms).step_by(25) {
-            state = state.tick(now, demand.sample(now, cpu_ms(now)).unwrap_or(u64::MAX));
+        let mut now = 0;
+        while now <= real_ms {
+            let limits = [demand.sample(now, cpu_ms(now)), pace.sample(cpu_ms(now).is_none())];
+            state = state.tick(now, limits.into_iter().flatten().min().unwrap_or(u64::MAX));
+            now += u64::try_from(pace.interval().as_millis()).expect("a short interval");
         }
         state.time_at(real_ms) - START.lab_ms
     }
@@ -219,6 +251,19 @@ mod tests {
     fn starved_thread_holds_the_clock_for_a_bounded_time() {
         assert_eq!(lab_time_after(5_000, |_| Some(7)), LEAD_MS);
         assert_eq!(lab_time_after(MAX_HOLD_MS + 3_000, |_| Some(7)), LEAD_MS + 3_000);
+    }
+
+    #[test]
+    fn thread_that_is_starved_after_an_idle_period_loses_no_more_time() {
+        for starved_from in 1_000..1_100 {
+            let lab_ms = lab_time_after(5_000, |now| (now > starved_from).then_some(7));
+            assert!(lab_ms <= starved_from + TICK_MS + LEAD_MS, "starved from {starved_from} until {lab_ms}");
+        }
+    }
+
+    #[test]
+    fn clock_loses_no_time_when_the_pace_changes() {
+        assert_eq!(lab_time_after(5_000, |now| (now % 200 == 100).then_some(7)), 5_000);
     }
 
     #[test]
@@ -241,7 +286,7 @@ mod tests {
         let standby = std::sync::Arc::clone(&clock);
         thread::spawn(move || run_standby_keeper(&standby));
         let has_resumed = (0..1_000).any(|_| {
-            thread::sleep(TICK);
+            thread::sleep(Pace::Busy.interval());
             clock.now_ms() > dropped_at + 5 * LEAD_MS
         });
         assert!(has_resumed);
