@@ -180,3 +180,25 @@ fn lab_ends_when_its_folder_is_gone_and_leaves_the_path_alone() {
         eventually nothing_is_left"#,
     ]);
 }
+
+#[requires(root, namespaces, ip)]
+#[test]
+fn process_limit_that_is_too_low_is_named() {
+    run(&[
+        FUNCTIONS,
+        r#"
+        cp "$BUILT/cluster" program
+        # The limit counts all threads of a user, so this is one that no other test uses.
+        limited() {
+            local limit=$1; shift
+            prlimit --nproc=$limit setpriv --reuid 64207 --regid 64207 --clear-groups env -i HOME=$TMPDIR TMPDIR=$TMPDIR ./program "$@"
+        }
+        for limit in 80 40 20; do
+            if limited $limit demo --detach >output 2>&1; then exit 1; fi
+            shows 'ulimit -u' cat output
+        done
+        limited 200 demo --detach
+        limited 200 group online Web --wait
+        limited 200 down"#,
+    ]);
+}

@@ -44,6 +44,11 @@ pub enum LabError {
     NotALab(PathBuf),
     #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]
     FolderGone(PathBuf),
+    #[error(
+        "the nodes need about {needed} threads, but only {available} more can be started; raise the process limit \
+         (`ulimit -u`, or --pids-limit for a container), or use fewer nodes"
+    )]
+    ThreadLimit { needed: usize, available: usize },
     /// Another lab has the directory.
     #[error(
         "a lab is already running in {path} (process {pid}, at {url}). To stop it, run `cluster --cluster {url} down`"

@@ -72,6 +72,7 @@ mod sites;
 mod spare_disks;
 mod status_poll;
 mod storage_faults;
+mod thread_limit;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::ExitCode;

@@ -201,6 +201,7 @@ pub(super) fn to_pid(process_id: u32) -> Option<Pid> {
 /// lab goes on with the others.
 pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     let (names, returning) = nodes_to_start(lab);
+    super::thread_limit::check(names.len() + returning.len())?;
     let rebuild_target = match &lab.options.rebuild {
         Rebuild::Never | Rebuild::Damaged => None,
         Rebuild::Node(wanted) => {
