@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
 use resapi::codes::win32;
-use resapi::{Error, Guard, Result, Worker};
+use resapi::{Error, Guard, Log, Result, Worker};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity::{self, LeftOver};
 
@@ -31,6 +31,14 @@ pub(crate) struct Program {
     noun: &'static str,
     /// The event that Windows logs when the program exits by itself.
     exit_event: Option<u32>,
+    /// Where the output goes, until the resource is closed. The thread that reads the output may run for longer.
+    output_log: Arc<Mutex<Option<Log>>>,
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        *self.output_log.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
 }
 
 /// A started program. Dropping it or terminating the resource kills the program.
@@ -47,11 +55,13 @@ struct Running {
 
 impl Program {
     pub(crate) fn new(instance: &Instance, noun: &'static str) -> Program {
-        Program { instance: instance.clone(), noun, exit_event: None }
+        let output_log = Arc::new(Mutex::new(Some(instance.context.log())));
+        Program { instance: instance.clone(), noun, exit_event: None, output_log }
     }
 
-    pub(crate) fn with_exit_event(self, id: u32) -> Program {
-        Program { exit_event: Some(id), ..self }
+    pub(crate) fn with_exit_event(mut self, id: u32) -> Program {
+        self.exit_event = Some(id);
+        self
     }
 
     /// The default options for starting a command of this resource.
@@ -138,17 +148,20 @@ impl Program {
 
     fn spawn(&self, launch: &LaunchOptions, cx: &Worker) -> Result<Running> {
         let is_stopping = Arc::new(AtomicBool::new(false));
-        let (log, noun, exit_event) = (self.instance.context.log(), self.noun, self.exit_event);
+        let (noun, exit_event) = (self.noun, self.exit_event);
         let notice = self.instance.context.failure_notice();
         let last_line = Arc::new(Mutex::new(String::new()));
         // Nothing is sent: the sender is dropped when the output ends.
         let (output_open, output_closed) = mpsc::channel::<()>();
         let on_line = {
             let last_line = Arc::clone(&last_line);
+            let output_log = Arc::clone(&self.output_log);
             move |line: &str| {
                 let _ = &output_open;
                 line.clone_into(&mut last_line.lock().unwrap_or_else(PoisonError::into_inner));
-                log.info(line);
+                if let Some(log) = &*output_log.lock().unwrap_or_else(PoisonError::into_inner) {
+                    log.info(line);
+                }
             }
         };
         let on_end = {
