@@ -4,6 +4,7 @@
 //! The node does not depend on it, so it has its own thread: a full disk or a corrupt copy never delays the node's
 //! acknowledgements.
 
+use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -184,6 +185,8 @@ enum ExportError {
     Codec(#[from] postcard::Error),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    Io(#[from] io::Error),
 }
 
 /// Updates the copy in the store folder `folder`. sled is closed again, because it takes more memory than the rest of a node.
@@ -193,12 +196,27 @@ fn write_copy(folder: &Path, source: ExportSource) -> Result<(), ExportError> {
         ExportSource::State(state) => state,
     };
     let position = postcard::to_stdvec(&(state.applied, state.at))?;
-    // sled would create the parent folders of a node whose folder has been deleted or moved.
-    if !folder.is_dir() {
-        return Ok(());
-    }
-    let mut copy = open_copy(&folder.join(SLED_DIR))?;
+    let folder = OpenFolder::open(folder)?;
+    let mut copy = open_copy(&folder.path.join(SLED_DIR))?;
     Ok(copy.commit(&state.hive, &[TreeOp::put(META_TREE, POSITION_KEY, position)])?)
+}
+
+/// A folder whose path keeps referring to it when it is moved or deleted, on systems that have `/proc`.
+///
+/// sled creates missing parent folders at several points. Given the plain path, it would recreate the folder of a lab
+/// that the user has just removed.
+struct OpenFolder {
+    path: PathBuf,
+    _handle: fs::File,
+}
+
+impl OpenFolder {
+    fn open(folder: &Path) -> io::Result<OpenFolder> {
+        let handle = fs::File::open(folder)?;
+        let link = PathBuf::from(format!("/proc/self/fd/{}", handle.as_raw_fd()));
+        let path = if link.is_dir() { link } else { folder.to_owned() };
+        Ok(OpenFolder { path, _handle: handle })
+    }
 }
 
 /// Opens the copy in sled. A damaged one is made anew: it holds nothing that is not in the journal.
@@ -296,5 +314,16 @@ mod tests {
         assert!(matches!(read_name(&node), Err(RegistryCopyError::NoCopy)));
         fs::create_dir(store.join(SLED_DIR)).expect("made");
         assert!(matches!(read_name(&node), Err(RegistryCopyError::NoCopy)), "an empty store is no empty registry");
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn folder_that_is_moved_during_an_export_is_not_recreated() {
+        let (node, store) = node_dir();
+        let folder = OpenFolder::open(&store).expect("opened");
+        fs::rename(&store, node.path().join("moved")).expect("moved");
+
+        open_copy(&folder.path.join(SLED_DIR)).expect("opened in the moved folder");
+        assert!(!store.exists());
     }
 }
