@@ -58,7 +58,7 @@ impl MonitorProcess {
                 command
             }
             None => {
-                let executable = cluster_node::own_executable().context("this program's executable cannot be found")?;
+                let executable = wolfden_os::current_exe().context("this program's executable cannot be found")?;
                 let mut command = Command::new(&executable);
                 command.args(["monitor", supervisor::ARGUMENT]).arg(&executable).arg("monitor");
                 command.env("WOLFDEN_GUARD", executable).envs(sanitizers::environment());

@@ -120,7 +120,7 @@ impl CheckRun {
             );
             return Err(Refusal::new(win32::ERROR_BUSY, text));
         }
-        let mut child = Command::new(std::env::current_exe().map_err(spawn_error)?)
+        let mut child = Command::new(wolfden_os::current_exe().map_err(spawn_error)?)
             .args(args)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -42,8 +42,6 @@ pub mod watchdog;
 pub mod wine;
 mod witness;
 
-pub use monitors::process::own_executable;
-
 pub use witness::cloud_settings;
 
 pub use node_handle::{LinkFaults, NodeHandle, NodeMetadata, NodeStoppedError, PeerStatus};

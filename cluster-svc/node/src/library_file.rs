@@ -12,7 +12,6 @@ use object::read::elf::{Dyn, FileHeader, ProgramHeader};
 use object::read::pe::PeFile64;
 use object::{Endianness, LittleEndian, ReadCache, ReadRef, elf, pe};
 
-use crate::own_executable;
 use crate::wine::host_selection::{WineHosting, is_windows_dll};
 use crate::wine::prefix::PREFIX_DIR;
 
@@ -33,7 +32,7 @@ fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
     if Path::new(dll_name).is_absolute() {
         Some(dll_name.into())
     } else if is_windows_dll(dll_name) {
-        WineHosting::new(own_executable().ok()?, node_dir.join(PREFIX_DIR)).find_dll(dll_name).ok()
+        WineHosting::new(wolfden_os::current_exe().ok()?, node_dir.join(PREFIX_DIR)).find_dll(dll_name).ok()
     } else {
         resmon::library_file(dll_name).filter(|_| !clusres::is_built_in_dll(dll_name))
     }

@@ -34,10 +34,18 @@ pub mod searchable_dirs;
 pub mod timed_calls;
 
 /// The file of this program. Unlike [`std::env::current_exe`], it follows the link in an installation's `bin` folder on macOS too.
+/// If a build or an upgrade has replaced the file, this is the new one.
 ///
 /// # Errors
 /// The system cannot find the file.
 pub fn current_exe() -> std::io::Result<std::path::PathBuf> {
     let path = std::env::current_exe()?;
-    if cfg!(target_os = "macos") { path.canonicalize() } else { Ok(path) }
+    if cfg!(target_os = "macos") {
+        return path.canonicalize();
+    }
+    // Linux appends this to the path of an executable that has been replaced.
+    match path.to_str().and_then(|path| path.strip_suffix(" (deleted)")) {
+        Some(original) => Ok(original.into()),
+        None => Ok(path),
+    }
 }

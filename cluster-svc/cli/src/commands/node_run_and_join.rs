@@ -261,7 +261,7 @@ fn node_name(machine: &Machine) -> String {
 
 fn exec_service(args: &[OsString], secret: Option<&str>) -> Result<()> {
     let start_error = |error: std::io::Error| usage_error(format!("the Cluster service cannot be started: {error}."));
-    let mut command = Command::new(cluster_node::own_executable().map_err(start_error)?);
+    let mut command = Command::new(wolfden_os::current_exe().map_err(start_error)?);
     command.arg("service").args(args);
     if let Some(secret) = secret {
         command.env(SECRET_VARIABLE, secret);

@@ -174,7 +174,7 @@ impl LocalNode {
         if let Some(option) = mode.option() {
             // A service that waits to be admitted answers nothing, and holds the folder.
             systemctl("stop")?;
-            run(Command::new(cluster_node::own_executable()?).args(["node", "run", "--setup", option]))?;
+            run(Command::new(wolfden_os::current_exe()?).args(["node", "run", "--setup", option]))?;
         }
         systemctl("start")
     }

@@ -27,7 +27,7 @@ use crate::log::load_stats::LoadStats;
 use crate::log::notice_history::{History, MAX_HISTORY_NOTICES};
 use crate::monitors::Monitors;
 use crate::monitors::library_findings::Findings;
-use crate::monitors::process::{MonitorConfig, own_executable};
+use crate::monitors::process::MonitorConfig;
 use crate::monitors::traces::Traces;
 use crate::net::listener;
 use crate::net::peers::{PeerContext, PeerTable, Peers};
@@ -380,7 +380,7 @@ pub fn start(
     }
     let monitor_config = MonitorConfig {
         traces: Arc::clone(&traces),
-        executable: own_executable()?,
+        executable: wolfden_os::current_exe()?,
         node: identity.name.clone(),
         node_id: identity.node.0,
         api_address: identity.api_address.clone(),

@@ -3,7 +3,7 @@
 //! Each process's task ends with exactly one [`MonitorEvent::Ended`], sent only once the process and all its
 //! descendants are gone. Its output goes to the cluster log line by line.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
@@ -454,14 +454,6 @@ pub(crate) async fn for_each_line(mut output: impl AsyncRead + Unpin, mut on_lin
         }
     }
     flush(&mut line);
-}
-
-/// The path of this executable, which serves as the service, the monitor and the guard.
-pub fn own_executable() -> std::io::Result<PathBuf> {
-    let path = wolfden_os::current_exe()?;
-    // Linux appends " (deleted)" when the running executable was replaced; use the new one.
-    let text = path.to_string_lossy();
-    Ok(text.strip_suffix(" (deleted)").map_or(path.clone(), |text| Path::new(text).to_owned()))
 }
 
 #[cfg(test)]

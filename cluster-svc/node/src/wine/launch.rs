@@ -23,7 +23,6 @@ use super::error::WineError;
 use super::host_selection::windows_path;
 use super::installation::{self, Installation, RESMON, WINDOWS_DIR_VARIABLE, WINE_VARIABLE};
 use super::prefix;
-use crate::own_executable;
 
 /// The first command-line argument that selects these programs.
 pub const SUBCOMMAND: &str = "wine";
@@ -69,7 +68,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
     };
     // Wine takes no relative prefix.
     let prefix = std::path::absolute(run_dir).unwrap_or_else(|_| run_dir.into()).with_file_name(prefix::PREFIX_DIR);
-    let installation = installation::find(&own_executable().map_err(WineError::OwnExecutable)?)?;
+    let installation = installation::find(&wolfden_os::current_exe().map_err(WineError::OwnExecutable)?)?;
     prefix::ensure(&prefix, &installation)?;
     prefix::copy_drives(Path::new(run_dir), &prefix);
     // Wolfden's own Windows programs are found by bare name.

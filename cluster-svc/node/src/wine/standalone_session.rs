@@ -19,7 +19,6 @@ use super::host_selection::{HostingError, WineHosting, windows_path};
 use super::installation::Installation;
 use super::launch::{self, SESSION_START_TIMEOUT};
 use super::prefix;
-use crate::own_executable;
 
 /// What monitors of a command call their node.
 const NODE_NAME: &str = "n1";
@@ -53,7 +52,7 @@ impl StandaloneSession {
     /// # Errors
     /// Why the DLL cannot be hosted, or Wine cannot be started.
     pub fn start_for(dll_name: Option<&str>) -> Result<StandaloneSession, HostingError> {
-        let executable = own_executable().map_err(WineError::OwnExecutable)?;
+        let executable = wolfden_os::current_exe().map_err(WineError::OwnExecutable)?;
         let cache = prefix::cache_dir().unwrap_or_else(|| std::env::temp_dir().join("wolfden-wine"));
         let folder = create_session_dir(&cache.join("commands"))?;
         let prefix = folder.path().join(prefix::PREFIX_DIR);

@@ -12,6 +12,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use cluster_engine::state::JoinClaim;
+use cluster_node::LinkFaults;
 use cluster_node::event_loop::Rejoin;
 use cluster_node::log::LogWriter;
 use cluster_node::net::join::{self, JoinRequest};
@@ -19,7 +20,6 @@ use cluster_node::net::start_request::StartMode;
 use cluster_node::net::wire::Membership;
 use cluster_node::security::umask;
 use cluster_node::store::identity::Identity;
-use cluster_node::{LinkFaults, own_executable};
 
 use super::RunOptions;
 
@@ -89,7 +89,7 @@ impl RestartArgs {
 
     /// Replaces this process by `exec`. `leading_args` is the command line before the options. Returns only on failure.
     pub(super) fn replace_process(self, leading_args: &[OsString]) -> std::io::Error {
-        let executable = match own_executable() {
+        let executable = match wolfden_os::current_exe() {
             Ok(executable) => executable,
             Err(error) => return error,
         };
