@@ -14,8 +14,13 @@ use sha2::{Digest, Sha256};
 use toml::{Table, Value};
 
 /// What projects depend on. The crates that these need follow from the manifests.
-const ROOT_CRATES: [&str; 4] =
-    ["crates/resapi", "crates/wolfden-testing", "resapi-sys-mock/clusapi", "resapi-sys-mock/resutils"];
+const ROOT_CRATES: [&str; 5] = [
+    "crates/protobuf-build",
+    "crates/resapi",
+    "crates/wolfden-testing",
+    "resapi-sys-mock/clusapi",
+    "resapi-sys-mock/resutils",
+];
 /// The tables of a crate's manifest that serve only its own development.
 const EXCLUDED_TABLES: [&str; 5] = ["dev-dependencies", "test", "example", "bench", "lints"];
 const EXCLUDED_NAMES: [&str; 5] = ["tests", "tests.rs", "examples", "benches", "target"];
@@ -59,7 +64,8 @@ fn main() {
 impl Bundle {
     /// Adds [`ROOT_CRATES`] and the crates of ours that they depend on. Returns the manifest of their workspace.
     fn add_crates(&mut self) -> Table {
-        let workspace = read_manifest(&self.root)["workspace"].clone();
+        let root_manifest = read_manifest(&self.root);
+        let workspace = &root_manifest["workspace"];
         let (mut members, mut inherited) = (BTreeSet::new(), Table::new());
         let mut pending: Vec<PathBuf> = ROOT_CRATES.iter().map(|member| self.root.join(member)).collect();
         while let Some(dir) = pending.pop() {
@@ -93,7 +99,7 @@ impl Bundle {
             ("package".to_owned(), workspace["package"].clone()),
             ("dependencies".to_owned(), inherited.into()),
         ]);
-        Table::from_iter([("workspace".to_owned(), table.into())])
+        Table::from_iter([("workspace".to_owned(), table.into()), ("patch".to_owned(), root_manifest["patch"].clone())])
     }
 
     /// Adds the sources below `dir`, without tests and nested packages.

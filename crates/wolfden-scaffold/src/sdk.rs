@@ -30,13 +30,14 @@ mod tests {
         let files = files();
         let text = |path: &str| files.iter().find(|file| file.path == path).map(|file| file.text.as_str());
         let manifest: toml::Table = text("Cargo.toml").expect("a manifest").parse().expect("valid TOML");
-        assert_eq!(Vec::from_iter(manifest.keys()), ["workspace"]);
+        assert_eq!(Vec::from_iter(manifest.keys()), ["patch", "workspace"]);
         let workspace = &manifest["workspace"];
         assert_eq!(workspace["package"]["version"].as_str(), Some(VERSION));
 
         let members = workspace["members"].as_array().expect("a list").iter().filter_map(toml::Value::as_str);
         let members: Vec<&str> = members.collect();
         for needed in [
+            manifest["patch"]["crates-io"]["protobuf-build"]["path"].as_str().expect("a path"),
             "crates/resapi",
             "crates/wolfden-testing",
             "crates/cluster-engine",

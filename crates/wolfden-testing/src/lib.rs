@@ -77,6 +77,16 @@
 //! For types in C, C++ and other languages, use [`Cluster::with_library`], or a [scenario] and the program
 //! `wolfden-test`. Their calls of `ClusterReg*` and `ResUtil*` work on the resource's key and its subkeys.
 //! `OpenCluster` works only in a lab (`cluster demo`).
+//!
+//! # Building
+//! The Raft library generates code with `protoc`, and includes a copy for Linux, Windows and Intel Macs. On other hosts,
+//! such as Apple silicon, set the environment variable `PROTOC` to the path of a `protoc` from 3.1 to 3.21. Later
+//! versions are rejected. A project from `cluster restype new` can avoid `protoc` with this section in `Cargo.toml`:
+//!
+//! ```toml
+//! [patch.crates-io]
+//! protobuf-build = { path = "wolfden/crates/protobuf-build" }
+//! ```
 #![warn(missing_docs)]
 
 pub mod arbitration;
