@@ -2,9 +2,6 @@
 //! tests. The first test that needs one builds them all, unless the variable `WOLFDEN_BUILT` names the folder of a
 //! finished build.
 
-#[path = "../../xtask/src/cargo.rs"]
-mod cargo_command;
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
@@ -117,7 +114,7 @@ pub fn cpp_library(source: &Path, folder: &Path) -> PathBuf {
 /// Cargo, as if it were started from a shell.
 #[must_use]
 pub fn cargo() -> Command {
-    cargo_command::cargo()
+    xtask_prerequisites::commands::cargo()
 }
 
 /// This profile's output folder: the test's executable is in `deps` below it.

@@ -33,10 +33,12 @@ const OUTCOMES = [
 ];
 
 const requestedUrls = [];
-let hasSimulator = true;
+/** If set, the status and the text that are sent in place of the simulator. */
+let simulatorReply = null;
 const { server, url } = await servePage('/wolfden/', (request, response) => {
   if (request.method === 'GET') requestedUrls.push(request.url);
-  return !hasSimulator && request.url.endsWith('.wasm') && response.writeHead(404).end();
+  if (simulatorReply === null || !request.url.endsWith('.wasm')) return false;
+  return response.writeHead(simulatorReply.status).end(simulatorReply.text);
 });
 
 const executablePath = browserPath();
@@ -111,14 +113,33 @@ await steps.step('opened from disk, the page says how to serve it', () =>
   ),
 );
 
+await steps.step('a simulator that is still being compiled arrives without a reload', async () => {
+  try {
+    simulatorReply = { status: 202, text: 'Compiling raft' };
+    await page.goto(`${url}#/quorum/studies`);
+    await page.reload();
+    await page.getByText('The simulator is being compiled').waitFor();
+    await page.goto(`${url}#/learn`);
+    await page.getByText('Compiling raft').waitFor();
+    await checkAccessibility();
+
+    simulatorReply = { status: 424, text: 'error: no space left' };
+    await page.getByText('The simulator could not be compiled').waitFor();
+    await page.getByText('error: no space left').waitFor();
+  } finally {
+    simulatorReply = null;
+  }
+  await byTestId('lesson-1').waitFor();
+});
+
 await steps.step('a missing simulator is explained', async () => {
   try {
-    hasSimulator = false;
+    simulatorReply = { status: 404, text: '' };
     await page.reload();
     await page.getByText('cargo xtask web').waitFor();
     check((await byTestId('lesson-1').count()) === 0, 'a lesson is offered without a simulator');
   } finally {
-    hasSimulator = true;
+    simulatorReply = null;
   }
   await page.reload();
   await byTestId('lesson-1').click();

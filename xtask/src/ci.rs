@@ -335,7 +335,7 @@ fn build_tests() -> Result<()> {
 
 /// Compiles the tests during the first steps, which use only one core. Later cargo commands wait for its lock.
 fn start_building_tests() -> Result<Child> {
-    crate::build_cluster()?;
+    web::build()?;
     println!("Compiling the tests in the background. The first time, this takes a few minutes.");
     Ok(cargo(BUILD_TESTS).stderr(Stdio::null()).spawn()?)
 }

@@ -141,7 +141,7 @@ pub(crate) fn build(target: &Target) -> Result<PathBuf> {
 }
 
 /// Makes a debug build of the programs, reusing that of `cargo demo`, and returns its folder.
-fn build_for_host() -> Result<PathBuf> {
+pub(crate) fn build_for_host() -> Result<PathBuf> {
     run(cargo("build --locked --workspace --test demo").args(PROGRAMS.iter().flat_map(|program| ["--bin", program])))?;
     Ok(target_dir().join("debug"))
 }

@@ -1,17 +1,15 @@
 //! The project's task runner: everything that takes more than one cargo command.
 
 use std::ffi::OsString;
-use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
 
 use crate::workspace::{cargo, run, target_dir};
 
 mod book;
-mod cargo;
 mod ci;
 mod codegen;
 mod dist;
@@ -26,13 +24,6 @@ mod workspace;
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Task {
-    /// Build the dashboard and the service, and run `cluster demo` (alias: `cargo demo`)
-    #[command(disable_help_flag = true)]
-    Demo {
-        /// Arguments for `cluster demo`
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<OsString>,
-    },
     /// Build the dashboard and its simulator into web-ui/dist, which the next cargo build embeds
     Web,
     /// Build resmon.exe, clusapi.dll and resutils.dll into target/debug/windows
@@ -84,7 +75,6 @@ fn main() {
 impl Task {
     fn run(self) -> Result<()> {
         let files = match self {
-            Task::Demo { arguments } => return demo(&arguments),
             Task::Web => return web::build(),
             Task::Book(options) => vec![book::build(&options)?],
             Task::Ci(options) => ci::run_steps(&options),
@@ -101,27 +91,10 @@ impl Task {
     }
 }
 
-/// Replaces this process, so that signals reach the demo. Relative paths in the arguments keep their meaning.
-fn demo(arguments: &[OsString]) -> Result<()> {
-    let error = Command::new(build_cluster()?).arg("demo").args(arguments).exec();
-    Err(error).context("cannot start the demo")
-}
-
-/// Makes a debug build of `cluster` with its dashboard, and returns the executable.
+/// Makes a debug build of `cluster` with its dashboard embedded, and returns the executable.
 fn build_cluster() -> Result<PathBuf> {
-    // Selecting the workspace and one tiny test makes cargo choose the same features as for all tests. Otherwise the
-    // tests would compile almost every crate a second time.
-    let build = |program| cargo(&format!("build --locked --workspace --test demo --bin {program}"));
-
-    // `cluster` embeds the dashboard, whose build leaves cores idle. Meanwhile, build `wolfden-test`, which needs no
-    // dashboard and shares the slowest crates with `cluster`.
-    std::thread::scope(|scope| {
-        let native = scope.spawn(|| run(build("wolfden-test").arg("--quiet")));
-        web::build()?;
-        native.join().expect("running a command does not panic")
-    })?;
-    run(&mut build("cluster"))?;
-    Ok(target_dir().join("debug/cluster"))
+    web::build()?;
+    install::build_for_host().map(|folder| folder.join("cluster"))
 }
 
 fn bench(arguments: &[OsString]) -> Result<()> {

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use xtask_prerequisites::commands::{self, format_command};
 
 /// Where tools are installed, relative to the workspace root. `test.sh` uses the same folder.
 const TOOLS_PREFIX: &str = "target/tools/usr";
@@ -15,21 +16,19 @@ pub(crate) fn root() -> &'static Path {
 }
 
 pub(crate) fn target_dir() -> PathBuf {
-    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+    xtask_prerequisites::target_dir(root())
 }
 
 /// Cargo in the workspace root, with arguments separated by spaces.
 pub(crate) fn cargo(arguments: &str) -> Command {
-    let mut cargo = crate::cargo::cargo();
+    let mut cargo = commands::cargo();
     cargo.current_dir(root()).args(arguments.split(' ')).env("PATH", path_with_tools());
     cargo
 }
 
 /// Runs a command with inherited output; fails unless it exits with 0.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
-    let status = command.status().with_context(|| format!("cannot start `{}`", format_command(command)))?;
-    ensure!(status.success(), "`{}` failed ({status})", format_command(command));
-    Ok(())
+    Ok(commands::run(command)?)
 }
 
 /// Like [`run`], but returns the standard output.
@@ -68,10 +67,4 @@ pub(crate) fn ensure_cargo_plugin(name: &str, version: &str) -> Result<()> {
 /// The target triple of this machine.
 pub(crate) fn host_triple() -> Result<String> {
     Ok(stdout(Command::new("rustc").args(["--print", "host-tuple"]))?.trim().to_owned())
-}
-
-fn format_command(command: &Command) -> String {
-    let program = Path::new(command.get_program()).file_name().unwrap_or_default();
-    let args: Vec<_> = std::iter::once(program).chain(command.get_args()).map(|arg| arg.to_string_lossy()).collect();
-    args.join(" ")
 }

@@ -209,7 +209,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     if let Ok(Ok(cluster)) = tokio::time::timeout(DESCRIBE_TIMEOUT, lab.state.rest.cluster().into_future()).await {
         emulation::describe(&cluster, *profile).iter().for_each(|line| print_line!("{line}"));
     }
-    remarks.extend(cluster_server::rest::missing_page_warning().map(str::to_owned));
+    remarks.extend(cluster_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
     let stay_stopped =
         |name| format!("{name} stays stopped because of --nodes; start it with `cluster node start {name}`");

@@ -1,5 +1,6 @@
 <!-- The Learn section: the list of lessons and scenarios, a lesson, or a scenario with its editor. -->
 <script lang="ts">
+  import SimulatorUnavailable from '../sim/components/SimulatorUnavailable.svelte';
   import { simulator } from '../sim/simulator-availability.svelte';
   import { router } from '../stores/router.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
@@ -15,10 +16,7 @@
 </script>
 
 {#if !simulator.isAvailable}
-  <PageHeader tone="unknown" title="The simulator is not part of this build">
-    Lessons and scenarios need <code>engine.wasm</code> in the same folder as <code>index.html</code>. Run
-    <code>cargo xtask web</code>, then either rebuild Wolfden or serve <code>web-ui/dist</code> again.
-  </PageHeader>
+  <SimulatorUnavailable />
 {:else if part === undefined}
   <Gallery />
 {:else if lesson !== undefined}

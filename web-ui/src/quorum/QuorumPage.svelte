@@ -1,5 +1,6 @@
 <!-- The Quorum section: its tabs, and the page of the current one. -->
 <script lang="ts">
+  import SimulatorUnavailable from '../sim/components/SimulatorUnavailable.svelte';
   import { playground } from '../sim/playground.svelte';
   import { sim } from '../sim/sim.svelte';
   import { simulator } from '../sim/simulator-availability.svelte';
@@ -38,9 +39,7 @@
   {:else if tab !== undefined && !['arbitration', 'studies', 'validate'].includes(tab)}
     <PageHeader tone="unknown" title="There is no page at this address">Choose one of the tabs above.</PageHeader>
   {:else if tab !== undefined && !simulator.isAvailable}
-    <PageHeader tone="unknown" title="This page needs the simulator">
-      The dashboard was built without the simulator. Run <code>cargo xtask web</code>, and then rebuild Wolfden.
-    </PageHeader>
+    <SimulatorUnavailable />
   {:else if tab === 'studies' && name === 'scenario'}
     <ScenarioStudyPage {hasCluster} />
   {:else if tab === 'studies'}

@@ -4,6 +4,7 @@
   import { errorText } from '../api/error-text';
   import { copyFields, fetchCopy, type ClusterCopy } from '../sim/cluster-copy';
   import { EngineWorker } from '../sim/engine-worker';
+  import { simulator } from '../sim/simulator-availability.svelte';
   import type { Forecast } from '../sim/forecast';
   import { sim } from '../sim/sim.svelte';
   import { cluster } from '../stores/cluster.svelte';
@@ -69,6 +70,8 @@
   const listOf = (names: string[]) => new Intl.ListFormat('en').format(names);
 
   $effect(() => {
+    // A trial that had no simulator runs again when that arrives.
+    void simulator.status;
     const worker = new EngineWorker();
     const abort = new AbortController();
     const used = guesses;

@@ -5,6 +5,7 @@ import { router } from '../stores/router.svelte';
 import { href } from '../ui/routes';
 import { decodeCopyLink, encodeCopyLink, encodeLink } from './share-link';
 import { sim } from './sim.svelte';
+import { simulator } from './simulator-availability.svelte';
 
 export const BROKEN_LINK =
   'This link is damaged, probably because it was truncated. Ask the sender to save the link in a file and send you that file.';
@@ -106,6 +107,10 @@ class PlaygroundStore {
     if (kind === undefined) return false;
     if (kind === 'play') router.replace(code === '' ? '#/learn' : href(['learn', 'editor'], { script: code }));
     else {
+      const openedAt = location.hash;
+      await simulator.probe();
+      // The user may have gone elsewhere while the simulator was being compiled.
+      if (location.hash !== openedAt) return true;
       const problem = await (kind === 'copy' ? this.#openCopy(code) : this.#askAgain(code)).catch(() => BROKEN_LINK);
       router.replace(problem === null ? (kind === 'copy' ? fragment : '#/') : '#/learn');
       this.linkProblem = problem;

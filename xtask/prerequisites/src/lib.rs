@@ -1,8 +1,16 @@
-//! Checks for the tools that a build needs beside cargo, and installs those that rustup has.
+//! What `cargo demo` and `cargo xtask` share: checking the tools that a build needs, and building the dashboard.
 
 use std::fmt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
+pub mod commands;
+pub mod web;
+
+/// Cargo's arguments for the build of `cargo demo`. Selecting the workspace and one tiny test makes cargo choose the
+/// same features as for all tests. Otherwise the tests would compile almost every crate a second time.
+pub const BUILD_DEMO: &str =
+    "build --locked --workspace --test demo --bin cluster --features cluster-svc/external-dashboard";
 /// The target of the dashboard's simulator.
 pub const WASM_TARGET: &str = "wasm32-unknown-unknown";
 /// The oldest Node.js that vite runs on: major and minor version.
@@ -41,6 +49,11 @@ impl fmt::Display for MissingToolError {
 }
 
 impl std::error::Error for MissingToolError {}
+
+/// The folder in which cargo builds the workspace at `root`.
+pub fn target_dir(root: &Path) -> PathBuf {
+    root.join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
 
 /// Checks Node.js and npm, and adds [`WASM_TARGET`] if it is absent.
 ///

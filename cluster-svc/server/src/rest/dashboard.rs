@@ -1,4 +1,4 @@
-//! The dashboard page, embedded in the binary in compressed form.
+//! Serves the dashboard's page.
 
 use std::borrow::Cow;
 use std::io::Read;
@@ -11,15 +11,14 @@ use cluster_api::Refusal;
 use cluster_api::codes::win32;
 
 use super::PREFIX;
+use super::dashboard_files::{DashboardFiles, UnfinishedBuild};
 use super::error::ApiError;
-
-/// The built dashboard files by name, gzipped where that is smaller. Empty if the dashboard was not built.
-static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 const UNKNOWN_TYPE: &str = "application/octet-stream";
 
 /// The single-page app's entry point, served for every dashboard path.
 const INDEX: &str = "index.html";
+const SIMULATOR: &str = "engine.wasm";
 
 /// Content-Security-Policy: only the dashboard's own files. Inline styles are needed for animation, and WebAssembly for
 /// the simulator.
@@ -32,17 +31,29 @@ To include it, run <code>cargo xtask web</code>, then build and start the progra
 <p>Everything works without it: <code>cluster status</code>, or the \
 <a href=\"/api/v1/openapi.json\">REST API</a>.</p>";
 
-/// The line to print beside a link to the dashboard if this program was built without it.
+/// The line to print beside a link to the dashboard if it is missing or incomplete.
 #[must_use]
-pub fn missing_page_warning() -> Option<&'static str> {
-    let text = "This program was built without the dashboard. To include it, run `cargo xtask web` and build again.";
-    FILES.is_empty().then_some(text)
+pub fn dashboard_notice() -> Option<&'static str> {
+    let files = DashboardFiles::of_process();
+    if files.read(INDEX).is_none() {
+        return Some(
+            "This program was built without the dashboard. To include it, run `cargo xtask web` and build again.",
+        );
+    }
+    Some(match files.unfinished_simulator_build()? {
+        UnfinishedBuild::Running { .. } => {
+            "The simulator for lessons and forecasts is still being compiled. The dashboard shows its progress."
+        }
+        UnfinishedBuild::Failed { .. } => {
+            "The simulator for lessons and forecasts has not been compiled. To compile it, run `cargo xtask web`."
+        }
+    })
 }
 
-/// The text of an embedded dashboard file; `None` if the dashboard was not built.
+/// The text of a dashboard file; `None` if the dashboard was not built.
 #[must_use]
 pub fn page_text(name: &str) -> Option<String> {
-    String::from_utf8(decompress(embedded_file(name)?).into_owned()).ok()
+    String::from_utf8(decompress(DashboardFiles::of_process().read(name)?).into_owned()).ok()
 }
 
 /// Serves the dashboard at every path that is not part of the API. Used by nodes and by the lab's own server.
@@ -59,31 +70,38 @@ pub(super) fn html_page(head: &str, body: &str) -> Html<String> {
 }
 
 async fn serve(uri: Uri, headers: HeaderMap) -> Response {
-    let path = uri.path().trim_start_matches('/');
     if uri.path().starts_with(PREFIX) {
         return no_such_route(uri).await;
     }
-    if let Some(file) = embedded_file(path).filter(|_| path != INDEX) {
+    file_response(DashboardFiles::of_process(), uri.path().trim_start_matches('/'), &headers)
+}
+
+fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> Response {
+    if path == SIMULATOR
+        && let Some(build) = files.unfinished_simulator_build()
+    {
+        return match build {
+            UnfinishedBuild::Running { last_line } => (StatusCode::ACCEPTED, last_line).into_response(),
+            UnfinishedBuild::Failed { last_lines } => (StatusCode::FAILED_DEPENDENCY, last_lines).into_response(),
+        };
+    }
+    if let Some(file) = files.read(path).filter(|_| path != INDEX) {
         // Vite puts a hash of the content into the names below assets: they never change.
         let is_hashed = path.starts_with("assets/");
         let cache = if is_hashed { "public, max-age=31536000, immutable" } else { "no-cache" };
-        return asset_response(media_type(path), file, cache, &headers);
+        return asset_response(media_type(path), file, cache, headers);
     }
-    if path == "engine.wasm" {
+    if path == SIMULATOR {
         return (StatusCode::NOT_FOUND, "The simulator is not part of this build: `cargo xtask web`.\n")
             .into_response();
     }
     if path.starts_with("assets/") {
         return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n").into_response();
     }
-    match embedded_file(INDEX) {
-        Some(file) => asset_response(media_type(INDEX), file, "no-cache", &headers),
+    match files.read(INDEX) {
+        Some(file) => asset_response(media_type(INDEX), file, "no-cache", headers),
         None => ([(header::CACHE_CONTROL, "no-cache")], html_page("", PLACEHOLDER_HTML)).into_response(),
     }
-}
-
-fn embedded_file(name: &str) -> Option<Cow<'static, [u8]>> {
-    FILES.iter().find(|(file_name, _)| *file_name == name).map(|(_, data)| Cow::Borrowed(*data))
 }
 
 fn media_type(name: &str) -> &'static str {
@@ -157,12 +175,65 @@ async fn no_such_route(uri: Uri) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::fs;
     use std::io::Write;
 
+    use super::*;
+    use crate::rest::dashboard_files::SIMULATOR_LOG;
+
+    /// A `web-ui` folder in which each file contains its own path.
+    fn checkout() -> tempfile::TempDir {
+        let web = tempfile::tempdir().expect("created");
+        for name in ["dist/index.html", "dist/engine.wasm", "dist/assets/a.js", "dist/.vite/a.md", "generated/secret"] {
+            let path = web.path().join(name);
+            fs::create_dir_all(path.parent().expect("it has a folder")).expect("created");
+            fs::write(path, name).expect("written");
+        }
+        web
+    }
+
     #[test]
-    fn every_embedded_file_has_a_media_type() {
-        FILES.iter().for_each(|(name, _)| assert_ne!(media_type(name), UNKNOWN_TYPE, "{name}"));
+    fn only_visible_files_below_dist_are_read() {
+        let web = checkout();
+        let files = DashboardFiles::Checkout(web.path());
+        assert_eq!(files.read("assets/a.js").as_deref(), Some(&b"dist/assets/a.js"[..]));
+
+        let absolute = web.path().join("generated/secret").display().to_string();
+        for name in ["../generated/secret", "assets/../../generated/secret", &absolute, ".vite/a.md", "assets", ""] {
+            assert_eq!(files.read(name), None, "{name}");
+        }
+    }
+
+    #[tokio::test]
+    async fn simulator_is_withheld_until_its_build_has_succeeded() {
+        let web = checkout();
+        let check = async |status: u16, text: &str| {
+            let response = file_response(DashboardFiles::Checkout(web.path()), SIMULATOR, &HeaderMap::new());
+            assert_eq!(response.status(), status);
+            assert_eq!(axum::body::to_bytes(response.into_body(), usize::MAX).await.expect("a body"), text);
+        };
+
+        let mut log = fs::File::create(web.path().join(SIMULATOR_LOG)).expect("created");
+        log.lock().expect("locked");
+        writeln!(log, " Compiling a\n Compiling b").expect("written");
+        check(202, "Compiling b").await;
+
+        writeln!(log, "error: no space").expect("written");
+        log.unlock().expect("unlocked");
+        check(424, " Compiling a\n Compiling b\nerror: no space").await;
+
+        fs::remove_file(web.path().join(SIMULATOR_LOG)).expect("removed");
+        check(200, "dist/engine.wasm").await;
+    }
+
+    #[test]
+    fn every_built_file_has_a_media_type() {
+        let dist = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../web-ui/dist");
+        let entries = [dist.join("assets"), dist].into_iter().flat_map(fs::read_dir).flatten().flatten();
+        for entry in entries.filter(|entry| entry.path().extension().is_some()) {
+            let name = entry.file_name().display().to_string();
+            assert_ne!(media_type(&name), UNKNOWN_TYPE, "{name}");
+        }
     }
 
     #[tokio::test]

@@ -27,6 +27,7 @@ mod change_plan;
 mod common_properties;
 pub mod consistency;
 mod dashboard;
+mod dashboard_files;
 pub mod error;
 pub mod exposure;
 mod extract;
@@ -53,7 +54,8 @@ use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove
 
 pub use self::auth::{Authenticator, Principal, read_only_token_check};
 pub use self::browser_auth::create_link;
-pub use self::dashboard::{missing_page_warning, page_router, page_text};
+pub use self::dashboard::{dashboard_notice, page_router, page_text};
+pub use self::dashboard_files::embed_dashboard;
 
 use self::backend::{Backend, NodeSnapshot};
 use self::consistency::QuorumContact;

@@ -11,10 +11,10 @@ use axum::response::Response;
 #[cfg(test)]
 pub(super) use {document::Type, utoipa::ToSchema};
 
-static COMPRESSED_DOCUMENT: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/openapi.json"));
+static DOCUMENT: &[u8] = include_bytes!("../../../../web-ui/openapi.json");
 
 pub(super) async fn show(request_headers: HeaderMap) -> Response {
-    super::dashboard::asset_response("application/json", COMPRESSED_DOCUMENT.into(), "no-cache", &request_headers)
+    super::dashboard::asset_response("application/json", DOCUMENT.into(), "no-cache", &request_headers)
 }
 
 #[cfg(not(test))]

@@ -7,6 +7,7 @@
   import { quoteName } from '../scenario-lines';
   import { sim } from '../sim.svelte';
   import { simulator } from '../simulator-availability.svelte';
+  import { UNAVAILABLE_TITLES } from '../simulator-status';
   import { describeFault, runningNodes, suggestFaults } from '../suggested-faults';
 
   const running = $derived(runningNodes(cluster.snapshot));
@@ -23,7 +24,11 @@
   const isAsked = (lines: string[]) => sim.isActive && sim.currentFault?.texts.join() === lines.join();
 </script>
 
-{#if simulator.isAvailable && faults.length > 0 && (!sim.isActive || sim.isClusterCopy)}
+{#if simulator.status === 'compiling' || simulator.status === 'failed'}
+  <span class="lead">
+    {UNAVAILABLE_TITLES[simulator.status]}, so forecasts are not available yet. <a href="#/learn">Details</a>
+  </span>
+{:else if simulator.isAvailable && faults.length > 0 && (!sim.isActive || sim.isClusterCopy)}
   <span class="lead">What if</span>
   {#each faults as lines (lines.join())}
     <button

@@ -1,21 +1,27 @@
-//! Compresses the dashboard (`web-ui/dist`, built by `cargo xtask web`) and the OpenAPI document for embedding.
+//! Compresses the dashboard (`web-ui/dist`, built by `cargo xtask web`) for embedding in `cluster`.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 fn main() -> io::Result<()> {
-    let web = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../../web-ui");
+    let dist = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../web-ui/dist");
     let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    if cfg!(feature = "external-dashboard") {
+        println!("cargo::rerun-if-changed=build.rs");
+        return std::fs::write(out.join("page.rs"), "&[]");
+    }
+
     // `dist` is in the repository, though empty: cargo would rerun this script at every build for a path that is absent.
-    let (dist, openapi) = (web.join("dist"), web.join("openapi.json"));
     println!("cargo::rerun-if-changed={}", dist.display());
-    println!("cargo::rerun-if-changed={}", openapi.display());
-    compress(&openapi, &out.join("openapi.json"))?;
+    let advice = "To include it, run `cargo xtask web` and build again.";
     let mut rows = String::new();
     if dist.join("index.html").exists() {
         embed(&dist, &out.join("page"), "", &mut rows)?;
+        if !dist.join("engine.wasm").exists() {
+            println!("cargo::warning=The dashboard of this build has no simulator. {advice}");
+        }
     } else {
-        println!("cargo::warning=This build has no dashboard. To include it, run `cargo xtask web` and build again.");
+        println!("cargo::warning=This build has no dashboard. {advice}");
     }
     std::fs::write(out.join("page.rs"), format!("&[{rows}]"))
 }
