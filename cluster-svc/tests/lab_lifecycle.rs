@@ -10,6 +10,7 @@ use cluster_engine::state::properties::{Profile, Timing};
 use cluster_lab::{LabOptions, RunningLab};
 use cluster_node::security::api_token::Token;
 use serde_json::{Value, json};
+use test_wait::{holds_within, holds_within_async};
 
 use crate::support::rest_api::RestApi;
 use crate::support::runtime;
@@ -19,7 +20,6 @@ const EVENT_NODE_DOWN: u32 = 1135;
 
 /// Timeout of every wait in these tests.
 const TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 fn options(nodes: u32, dir: Option<std::path::PathBuf>) -> LabOptions {
     let service = [env!("CARGO_BIN_EXE_cluster-svc"), "run"].map(OsString::from).to_vec();
@@ -187,12 +187,8 @@ fn control_codes_are_logged_only_with_log_resource_controls() {
         assert_eq!(status, 202, "{body}");
         send().await;
         let line = format!("[RCM] 'Cluster Name' is sent the control code 0x{CONTROL_CODE:08x}, ");
-        let wait = async {
-            while !log().contains(&line) {
-                tokio::time::sleep(POLL_INTERVAL).await;
-            }
-        };
-        tokio::time::timeout(TIMEOUT, wait).await.expect("the control code is logged");
+        let is_logged = holds_within_async(TIMEOUT, async || log().contains(&line)).await;
+        assert!(is_logged, "the control code is not logged");
         harness.lab.stop().await;
     });
 }
@@ -305,13 +301,8 @@ impl Drop for UpProcess {
 /// Waits until no process mentions the directory.
 fn wait_until_no_processes(dir: &std::path::Path) {
     let text = dir.canonicalize().expect("the path exists").display().to_string();
-    for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
-        if processes_using(&text).is_empty() {
-            return;
-        }
-        std::thread::sleep(POLL_INTERVAL);
-    }
-    panic!("still running: {:?}", processes_using(&text));
+    let have_exited = holds_within(TIMEOUT, || processes_using(&text).is_empty());
+    assert!(have_exited, "still running: {:?}", processes_using(&text));
 }
 
 #[test]

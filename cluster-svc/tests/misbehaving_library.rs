@@ -11,13 +11,13 @@ use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use cluster_node::security::api_token::Token;
 use cluster_server::startup::ReadyLine;
 use serde_json::{Value, json};
+use test_wait::holds_within_async;
 
 use crate::support::rest_api::RestApi;
 use crate::support::{misbehave_library, runtime};
 
 /// Timeout of every wait in these tests.
 const TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The action that triggers a misbehaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,13 +146,13 @@ impl Service {
 
     /// Waits until a log line after byte offset `from` contains all `fragments`.
     async fn wait_for_log_line(&self, from: usize, fragments: &[&str], context: &str) -> Result<()> {
-        for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
+        let is_logged = async || {
             let log = self.log().await;
             let appended = log.get(from..).unwrap_or_default();
-            if appended.lines().any(|line| fragments.iter().all(|fragment| line.contains(fragment))) {
-                return Ok(());
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+            appended.lines().any(|line| fragments.iter().all(|fragment| line.contains(fragment)))
+        };
+        if holds_within_async(TIMEOUT, is_logged).await {
+            return Ok(());
         }
         let log = self.log().await;
         Err(anyhow!("{context}: no line with {fragments:?} in\n{}", log.get(from..).unwrap_or_default()))
@@ -160,12 +160,9 @@ impl Service {
 
     async fn wait_for_state(&self, resource: &str, wanted: &[&str]) -> Result<()> {
         let path = format!("/resources/{resource}");
-        for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
-            let state = self.get(&path).await["State"].as_str().unwrap_or_default().to_owned();
-            if wanted.contains(&state.as_str()) {
-                return Ok(());
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+        let has_state = async || wanted.contains(&self.get(&path).await["State"].as_str().unwrap_or_default());
+        if holds_within_async(TIMEOUT, has_state).await {
+            return Ok(());
         }
         Err(anyhow!("{resource} is {}", self.get(&path).await))
     }
@@ -245,24 +242,18 @@ impl Service {
 
     /// Waits until the witness has a host.
     async fn wait_for_witness(&self) -> Value {
-        for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
-            let witness = self.get("/quorum").await["Witness"].clone();
-            if witness["HostNode"] == "n1" {
-                return witness;
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-        panic!("the quorum is {}", self.get("/quorum").await);
+        let mut quorum = Value::Null;
+        let is_hosted = async || {
+            quorum = self.get("/quorum").await;
+            quorum["Witness"]["HostNode"] == "n1"
+        };
+        assert!(holds_within_async(TIMEOUT, is_hosted).await, "the quorum is {quorum}");
+        quorum["Witness"].take()
     }
 
     async fn wait_until_up(&self) {
-        for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
-            if self.get("/nodes").await[0]["State"] == "Up" {
-                return;
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-        panic!("the node is {}", self.get("/nodes").await);
+        let is_up = holds_within_async(TIMEOUT, async || self.get("/nodes").await[0]["State"] == "Up").await;
+        assert!(is_up, "the node is {}", self.get("/nodes").await);
     }
 
     /// Forbidden calls of a resource: what was called, where, and the mode, as the API has them.

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_sim::rng::Rng;
 use serde_json::{Value, json};
+use test_wait::holds_within;
 use wolfden_tests::rest_client::{RestClient, WAIT_TIMEOUT};
 
 use crate::connection::{ClusapiClient, Connection, REQUEST_TIMEOUT, register_value};
@@ -140,6 +141,7 @@ impl Client {
         while !self.shared.should_stop.load(Ordering::SeqCst) {
             let succeeded = self.run_operation();
             let pause = Duration::from_millis(self.rng.between(0, MAX_PAUSE_MS - 1));
+            #[expect(clippy::disallowed_methods, reason = "sets the pace of a client")]
             std::thread::sleep(if succeeded { pause } else { ERROR_BACKOFF });
         }
     }
@@ -204,11 +206,8 @@ pub(crate) fn read_all(shared: &SharedState, lab: &RestClient, nodes: &[String])
     let keys = u32::try_from(shared.history.now_us() / KEY_SPAN_US).unwrap_or(u32::MAX);
     for name in nodes {
         let node = lab.node(name);
-        let retry_start = Instant::now();
-        while !node.request("PUT", "/registry?key=Chaos%5Cend", json!({ "Values": [] })).is_accepted() {
-            assert!(retry_start.elapsed() < WAIT_TIMEOUT, "{name} accepts no write{}", node.diagnostics());
-            std::thread::sleep(ERROR_BACKOFF);
-        }
+        let write = || node.request("PUT", "/registry?key=Chaos%5Cend", json!({ "Values": [] })).is_accepted();
+        assert!(holds_within(WAIT_TIMEOUT, write), "{name} accepts no write{}", node.diagnostics());
         for key in 0..=keys {
             let start_us = shared.history.now_us();
             let response = node.request("GET", &format!("/registry?key=Chaos%5C{key}"), Value::Null);

@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
+use test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::rest_client::RestClient;
@@ -143,7 +144,7 @@ fn overlaps(resource: &str, mut intervals: Vec<RunInterval>) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use std::process::{Child, Command};
-    use std::time::{Duration, Instant};
+    use std::time::Duration;
 
     use super::*;
 
@@ -152,11 +153,8 @@ mod tests {
         let before = probes.find_overlaps().0;
         let child =
             Command::new(&probes.program).arg("R").env(variable, folder).spawn().expect("the command can be started");
-        let started_at = Instant::now();
-        while probes.find_overlaps().0 == before {
-            assert!(started_at.elapsed() < Duration::from_secs(30), "the probe did not start");
-            std::thread::sleep(Duration::from_millis(2));
-        }
+        let has_started = holds_within(Duration::from_secs(30), || probes.find_overlaps().0 != before);
+        assert!(has_started, "the probe did not start");
         child
     }
 
@@ -173,7 +171,8 @@ mod tests {
         kill(start(&probes));
         assert_eq!(probes.find_overlaps(), (2, vec![]), "consecutive runs do not overlap");
         let (first, second) = (start(&probes), start(&probes));
-        std::thread::sleep(Duration::from_millis(20));
+        let do_overlap = holds_within(Duration::from_secs(30), || !probes.find_overlaps().1.is_empty());
+        assert!(do_overlap, "concurrent runs were not detected");
         kill(first);
         kill(second);
         let (count, conflicts) = probes.find_overlaps();

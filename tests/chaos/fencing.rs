@@ -4,6 +4,7 @@ use cluster_node::lifecycle::process_files::{NodeProcess, live_processes};
 use rustix::process::Signal;
 use serde_json::json;
 use test_requirements::requires;
+use test_wait::let_time_pass;
 use wolfden_tests::windows::WINE_START_TIMEOUT;
 use wolfden_tests::{eventually, groups, lab};
 
@@ -185,7 +186,7 @@ fn isolated_role_runs_for_its_resiliency_period_and_is_then_fenced() {
     role.bring_online();
     signal(&role, "n1", NodeProcess::Service, Signal::STOP);
     // Well past the node's own fence deadline.
-    std::thread::sleep(std::time::Duration::from_secs(2));
+    let_time_pass(std::time::Duration::from_secs(2));
     role.wait_for_lines_of("n1");
     let next_owner = wait_for_failover(&role, "n1");
     assert_eq!(role.writers("Hung"), ["n1", &next_owner]);

@@ -13,6 +13,8 @@
 //! | `preload_shim`, `unsynced_writes` | clock skew, and disks that lose unsynced writes |
 //!
 //! Not covered: directory entries count as durable at once, so a missing directory sync after a rename is not detected.
+// No sleeps: see clippy.toml.
+#![deny(clippy::disallowed_methods)]
 
 mod clients;
 mod connection;

@@ -10,6 +10,7 @@ use cluster_node::lifecycle::process_files::{self, NodeProcess};
 use cluster_sim::rng::Rng;
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_wait::{holds_within, let_time_pass};
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::RestClient;
 
@@ -20,8 +21,6 @@ use crate::unsynced_writes::LossMode;
 
 /// How long the cluster may take to recover after the faults are healed.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often health is polled, and how often the heal request is repeated.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const HEAL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a fault lasts: shorter than the detection time, about as long, and longer.
 const FAULT_DURATIONS_MS: [u64; 6] = [100, 500, 900, 1200, 2000, 4000];
@@ -153,7 +152,7 @@ impl<'a> Nemesis<'a> {
             *self.fault_counts.entry(fault.name()).or_default() += 1;
             self.inject(fault);
             let duration_ms = self.rng.pick(&FAULT_DURATIONS_MS).copied().unwrap_or_default();
-            std::thread::sleep(Duration::from_millis(duration_ms + self.rng.between(0, 199)));
+            let_time_pass(Duration::from_millis(duration_ms + self.rng.between(0, 199)));
         }
         self.heal_and_wait()
     }
@@ -269,21 +268,21 @@ impl<'a> Nemesis<'a> {
         self.free_disks();
         self.log("all faults are healed".into());
         let started_at = Instant::now();
-        let mut last_heal = None;
-        while last_heal.is_none() || !self.is_healthy() {
-            if last_heal.is_none_or(|time: Instant| time.elapsed() >= HEAL_INTERVAL) {
+        let mut last_heal: Option<Instant> = None;
+        let has_recovered = holds_within(RECOVERY_TIMEOUT, || {
+            if last_heal.is_none_or(|time| time.elapsed() >= HEAL_INTERVAL) {
                 self.lab_request("POST", "/lab/heal", json!({}));
                 last_heal = Some(Instant::now());
             }
-            if started_at.elapsed() > RECOVERY_TIMEOUT {
-                bail!(
-                    "not recovered after {RECOVERY_TIMEOUT:?}: {}{}\nits services:\n{}",
-                    self.lab().get("/lab"),
-                    self.lab().diagnostics(),
-                    self.harness.dump_services()
-                );
-            }
-            std::thread::sleep(POLL_INTERVAL);
+            self.is_healthy()
+        });
+        if !has_recovered {
+            bail!(
+                "not recovered after {RECOVERY_TIMEOUT:?}: {}{}\nits services:\n{}",
+                self.lab().get("/lab"),
+                self.lab().diagnostics(),
+                self.harness.dump_services()
+            );
         }
         self.slowest_recovery = self.slowest_recovery.max(started_at.elapsed());
         self.log(format!("recovered after {} ms", started_at.elapsed().as_millis()));

@@ -9,6 +9,7 @@ use cluster_node::lifecycle::process_files::{NodeProcess, live_processes};
 use rustix::process::Signal;
 use serde_json::json;
 use test_requirements::requires;
+use test_wait::let_time_pass;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups, processes};
@@ -28,7 +29,7 @@ fn assert_uninterrupted(role: &LoggingRole, disturb: impl FnOnce()) {
     assert!(before > 0, "the events show each start of a resource");
     disturb();
     // Long enough for every lease that was current before to expire.
-    sleep(Duration::from_millis(1_500));
+    let_time_pass(Duration::from_millis(1_500));
     role.wait_for_lines_of("n1");
     role.assert_no_events(&INTERRUPTION_EVENTS);
     assert_eq!(transitions(), before, "{}", role.lab.logs(&NODES));
@@ -36,6 +37,7 @@ fn assert_uninterrupted(role: &LoggingRole, disturb: impl FnOnce()) {
 
 fn pause(pids: &[i32], duration: Duration) {
     pids.iter().for_each(|pid| lab::signal(*pid, Signal::STOP));
+    #[expect(clippy::disallowed_methods, reason = "the lab's clock may be stopped too")]
     sleep(duration);
     lab::thaw(pids);
 }

@@ -14,6 +14,7 @@ use anyhow::{Result, anyhow};
 use cluster_sim::rng::Rng;
 use serde_json::json;
 use test_requirements::requires;
+use test_wait::{holds_within, let_time_pass};
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::{groups, report_metric};
 
@@ -232,19 +233,15 @@ fn nodes_sync_their_files_and_faked_syncs_are_detected() {
     let lab = harness.start();
     for node in &harness.nodes {
         // Everything else must be synced shortly.
-        let started_at = Instant::now();
-        while let Some(file) =
-            harness.unsynced_files(node).iter().find(|file| !SYNC_EXEMPT.iter().any(|part| file.contains(part)))
-        {
-            assert!(started_at.elapsed() < SYNC_TIMEOUT, "{node} runs and has not synced {file}");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        let is_exempt = |file: &String| SYNC_EXEMPT.iter().any(|part| file.contains(part));
+        let is_synced = holds_within(SYNC_TIMEOUT, || harness.unsynced_files(node).iter().all(is_exempt));
+        assert!(is_synced, "{node} runs and has not synced {:?}", harness.unsynced_files(node));
     }
 
     harness.nodes.iter().for_each(|node| harness.shim.set_fake_sync(node, true));
     let program = ClusapiClient::compile(harness.folder());
     let clients = Clients::start(lab.url(), &harness.nodes, &program, &mut rng);
-    std::thread::sleep(FAKE_SYNC_DURATION);
+    let_time_pass(FAKE_SYNC_DURATION);
     let shared = clients.stop();
     lab.cut_power();
     harness.lose_unsynced(&harness.nodes, LossMode::All, &mut rng);

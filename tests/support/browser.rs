@@ -2,7 +2,9 @@
 
 use std::io::Read;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use test_wait::wait_for;
 
 use crate::artifacts;
 use crate::test_dir::TestDir;
@@ -41,18 +43,11 @@ pub fn wait_with_timeout(mut child: Child) -> (bool, String) {
     };
     let out = read(child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
     let err = read(child.stderr.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>));
-    let started_at = Instant::now();
-    let exit_status = loop {
-        match child.try_wait().expect("the child process can be polled") {
-            Some(status) => break Some(status),
-            None if started_at.elapsed() > TIMEOUT => {
-                child.kill().expect("the child process can be killed");
-                child.wait().expect("the child process can be awaited");
-                break None;
-            }
-            None => std::thread::sleep(Duration::from_millis(50)),
-        }
-    };
+    let exit_status = wait_for(TIMEOUT, || child.try_wait().expect("the child process can be polled"));
+    if exit_status.is_none() {
+        child.kill().expect("the child process can be killed");
+        child.wait().expect("the child process can be awaited");
+    }
     let text = format!("{}{}", out.join().unwrap_or_default(), err.join().unwrap_or_default());
     (exit_status.is_some_and(|status| status.success()), text)
 }

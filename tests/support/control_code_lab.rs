@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_api::codes::control;
 use serde_json::json;
+use test_wait::holds_within;
 
 use crate::artifacts;
 use crate::groups;
@@ -17,7 +18,6 @@ use crate::test_dir::TestDir;
 
 /// Timeout for every wait.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
-pub const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A control code that the library received: process, resource or type name, code, and input as text.
 pub type ReceivedControl = (String, String, u32, String);
@@ -124,23 +124,20 @@ impl ControlCodeLab {
     /// # Panics
     /// On timeout.
     pub fn wait_for_control(&self, processes: usize, target: &str, code: u32, input: &str) {
-        let deadline = Instant::now() + TIMEOUT;
-        loop {
+        let has_arrived = holds_within(TIMEOUT, || {
             let received = self.received();
             let matching = received.iter().filter(|(_, to, received_code, received_input)| {
                 to == target && *received_code == code && received_input == input
             });
             let receivers: BTreeSet<&String> = matching.map(|(process, ..)| process).collect();
-            if receivers.len() >= processes {
-                return;
-            }
-            let name = control::name(code).unwrap_or("?");
-            assert!(
-                Instant::now() < deadline,
-                "{target} did not receive {name} {input:?} in {processes} processes: {received:#?}"
-            );
-            std::thread::sleep(POLL_INTERVAL);
-        }
+            receivers.len() >= processes
+        });
+        let name = control::name(code).unwrap_or("?");
+        assert!(
+            has_arrived,
+            "{target} did not receive {name} {input:?} in {processes} processes: {:#?}",
+            self.received()
+        );
     }
 }
 

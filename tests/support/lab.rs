@@ -3,12 +3,13 @@
 
 use std::io::{BufRead, BufReader};
 use std::ops::Deref;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
+use test_wait::{holds_within, wait_for};
 
 use crate::artifacts;
 use crate::processes::{self, Process};
@@ -21,7 +22,6 @@ const READY_TIMEOUT: Duration = Duration::from_secs(120);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long its nodes may take to exit after the lab is killed: they shut down gracefully first.
 const ORPHAN_EXIT_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A running lab. It dereferences to a REST client of its address.
 pub struct Lab {
@@ -103,6 +103,9 @@ impl Lab {
         }
         let (url, _) = lab.dashboard_url().split_once("/?").expect("the link has a query");
         lab.client = RestClient::new(url);
+        if let Some(path) = lab.clock_file() {
+            test_wait::use_lab_clock(path);
+        }
         lab
     }
 
@@ -139,20 +142,13 @@ impl Lab {
         i32::try_from(self.child.id()).unwrap_or(0)
     }
 
-    /// A function that reads the lab's clock, which leaves out stalls of this computer. It advances in steps of about 25 ms.
-    ///
-    /// # Panics
-    /// If the lab has exited.
-    pub fn clock(&self) -> impl Fn() -> Duration + use<> {
-        let descriptors = std::fs::read_dir(format!("/proc/{}/fd", self.pid())).expect("the lab runs");
-        let is_clock = |path: &std::path::PathBuf| {
+    /// The file of the lab's clock. `None` if the started command is only a wrapper around the lab's process.
+    fn clock_file(&self) -> Option<PathBuf> {
+        let descriptors = std::fs::read_dir(format!("/proc/{}/fd", self.pid())).ok()?;
+        let is_clock = |path: &PathBuf| {
             path.read_link().is_ok_and(|target| target.to_string_lossy().contains("wolfden-lab-clock"))
         };
-        let path = descriptors.flatten().map(|entry| entry.path()).find(is_clock).expect("the lab has a clock");
-        move || {
-            let state = std::fs::read(&path).expect("the lab runs");
-            Duration::from_millis(u64::from_le_bytes(*state.first_chunk().expect("the time comes first")))
-        }
+        descriptors.flatten().map(|entry| entry.path()).find(is_clock)
     }
 
     /// The running processes of the lab, itself included.
@@ -167,16 +163,8 @@ impl Lab {
     /// If one of these assertions fails.
     pub fn shutdown(mut self) {
         signal(self.pid(), Signal::TERM);
-        let started_at = Instant::now();
-        let status = loop {
-            match self.child.try_wait().expect("the child process can be polled") {
-                Some(status) => break status,
-                None => {
-                    assert!(started_at.elapsed() < SHUTDOWN_TIMEOUT, "the lab did not exit: {:?}", self.processes())
-                }
-            }
-            std::thread::sleep(POLL_INTERVAL);
-        };
+        let status = wait_for(SHUTDOWN_TIMEOUT, || self.child.try_wait().expect("the child process can be polled"));
+        let status = status.unwrap_or_else(|| panic!("the lab did not exit: {:?}", self.processes()));
         assert!(status.success(), "the lab ended with {status}");
         assert_eq!(self.processes(), [], "processes are left behind");
         // A service survives a panic in a request or a command, so no test would notice one otherwise.
@@ -207,15 +195,12 @@ impl Lab {
     /// # Panics
     /// If a process does not exit in time.
     pub fn cut_power(self) {
-        let started_at = Instant::now();
-        loop {
+        let are_dead = holds_within(SHUTDOWN_TIMEOUT, || {
             let remaining = self.processes();
-            if remaining.is_empty() {
-                return;
-            }
-            assert!(started_at.elapsed() < SHUTDOWN_TIMEOUT, "still running after SIGKILL: {remaining:?}");
             remaining.iter().for_each(|process| signal(process.id, Signal::KILL));
-        }
+            remaining.is_empty()
+        });
+        assert!(are_dead, "still running after SIGKILL: {:?}", self.processes());
     }
 
     /// Kills the lab's own process and waits until its nodes have exited.
@@ -225,15 +210,8 @@ impl Lab {
     pub fn kill(mut self) {
         self.child.kill().expect("the child process can be killed");
         self.child.wait().expect("the child process can be awaited");
-        let started_at = Instant::now();
-        while !self.processes().is_empty() {
-            assert!(
-                started_at.elapsed() < ORPHAN_EXIT_TIMEOUT,
-                "still running after the lab was killed: {:?}",
-                self.processes()
-            );
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        let have_exited = holds_within(ORPHAN_EXIT_TIMEOUT, || self.processes().is_empty());
+        assert!(have_exited, "still running after the lab was killed: {:?}", self.processes());
     }
 }
 
@@ -286,7 +264,7 @@ pub fn thaw(processes: &[i32]) {
 
 /// The run directory of a node of the test's lab, for `cluster_node::lifecycle::process_files`.
 #[must_use]
-pub fn run_dir(test_dir: &TestDir, node: &str) -> std::path::PathBuf {
+pub fn run_dir(test_dir: &TestDir, node: &str) -> PathBuf {
     let lab: &Path = &test_dir.lab_dir();
     lab.join(node).join("run")
 }

@@ -1,6 +1,8 @@
 //! What the system tests, the chaos tests and the benchmark share: labs of real processes, driven as a user drives
 //! them, and the programs and libraries that run in them. Start with [`lab::Lab`] and [`test_dir::TestDir`].
 #![forbid(unsafe_code)]
+// No sleeps: see clippy.toml.
+#![deny(clippy::disallowed_methods)]
 
 pub mod artifacts;
 pub mod browser;
@@ -32,12 +34,8 @@ pub fn report_metric(text: &str) {
 /// # Panics
 /// After two minutes, with the text of `describe`.
 #[track_caller]
-pub fn eventually(describe: impl FnOnce() -> String, mut condition: impl FnMut() -> bool) {
-    let started_at = std::time::Instant::now();
-    while !condition() {
-        assert!(started_at.elapsed().as_secs() < 120, "did not happen: {}", describe());
-        std::thread::sleep(std::time::Duration::from_millis(20));
-    }
+pub fn eventually(describe: impl FnOnce() -> String, condition: impl FnMut() -> bool) {
+    assert!(test_wait::holds_within(std::time::Duration::from_secs(120), condition), "did not happen: {}", describe());
 }
 
 /// How often the verifier runs on each correct type, each time with another seed: `WOLFDEN_VERIFIER_RUNS`, or once.

@@ -1,16 +1,16 @@
 //! A blocking REST client for tests, with polling helpers that time out.
 
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_client::rest::{Client, RawResponse};
 use cluster_client::token::discover_token;
 use reqwest::Method;
 use serde_json::{Value, json};
+use test_wait::holds_within;
 
 /// How long a cluster may take to settle on a busy machine.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Timeout for one request. Longer than `WAIT_SECONDS`.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(75);
 /// The `?wait=` of changes.
@@ -206,15 +206,13 @@ impl RestClient {
     /// # Panics
     /// If the predicate does not hold in time.
     pub fn wait_until_timeout(&self, timeout: Duration, path: &str, predicate: impl Fn(&Value) -> bool) -> Value {
-        let started_at = Instant::now();
-        loop {
-            let value = self.get(path);
-            if predicate(&value) {
-                return value;
-            }
-            assert!(started_at.elapsed() < timeout, "after {timeout:?} {path} still is {value}{}", self.diagnostics());
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        let mut value = Value::Null;
+        let is_met = holds_within(timeout, || {
+            value = self.get(path);
+            predicate(&value)
+        });
+        assert!(is_met, "after {timeout:?} {path} still is {value}{}", self.diagnostics());
+        value
     }
 
     /// A summary of nodes, resources and recent events, for failure messages.

@@ -5,16 +5,15 @@ use std::io::ErrorKind;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tempfile::TempDir;
+use test_wait::wait_for;
 
 /// Nothing is ever sent to it.
 const LOCK_ADDRESS: &str = "127.0.0.1:7819";
 /// Maximum wait for the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3600);
-/// Interval between attempts to take the lock.
-const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A temporary directory that holds the test lock until it is dropped.
 pub struct TestDir {
@@ -35,16 +34,12 @@ impl TestDir {
         static TURN: Mutex<()> = Mutex::new(());
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
 
-        let started_at = Instant::now();
-        let lock = loop {
-            match UdpSocket::bind(LOCK_ADDRESS) {
-                Ok(lock) => break lock,
-                Err(error) if error.kind() == ErrorKind::AddrInUse && started_at.elapsed() < LOCK_TIMEOUT => {
-                    std::thread::sleep(LOCK_RETRY_INTERVAL);
-                }
-                Err(error) => panic!("no test lock after {:?}: {error}", started_at.elapsed()),
-            }
-        };
+        let lock = wait_for(LOCK_TIMEOUT, || match UdpSocket::bind(LOCK_ADDRESS) {
+            Ok(lock) => Some(lock),
+            Err(error) if error.kind() == ErrorKind::AddrInUse => None,
+            Err(error) => panic!("cannot take the test lock: {error}"),
+        });
+        let lock = lock.expect("another test has kept the lock for too long");
         TestDir { folder: tempfile::tempdir().expect("a temporary folder can be created"), _lock: lock, _turn: turn }
     }
 

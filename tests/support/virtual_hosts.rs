@@ -6,7 +6,9 @@ use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use test_wait::{holds_within, wait_for};
 
 use crate::{artifacts, processes};
 
@@ -167,15 +169,10 @@ impl Machine {
     /// # Panics
     /// If it still fails after `READY_TIMEOUT`.
     pub fn run_with_retry(&self, line: &str) -> String {
-        let deadline = Instant::now() + READY_TIMEOUT;
-        while Instant::now() < deadline {
-            let output = self.run(line);
-            if output.status.success() {
-                return String::from_utf8_lossy(&output.stdout).into_owned();
-            }
-            std::thread::sleep(Duration::from_millis(500));
+        match wait_for(READY_TIMEOUT, || Some(self.run(line)).filter(|output| output.status.success())) {
+            Some(output) => String::from_utf8_lossy(&output.stdout).into_owned(),
+            None => self.run_ok(line),
         }
-        self.run_ok(line)
     }
 
     /// What the service has printed since it was started as a unit.
@@ -190,17 +187,16 @@ impl Machine {
     /// # Panics
     /// On timeout.
     pub fn wait_for_output(&self, script: &str, timeout: Duration, predicate: impl Fn(&str) -> bool) -> String {
-        let deadline = Instant::now() + timeout;
-        loop {
+        let mut text = String::new();
+        let mut error = String::new();
+        let is_met = holds_within(timeout, || {
             let output = self.run(script);
-            let text = String::from_utf8_lossy(&output.stdout).into_owned();
-            if predicate(&text) {
-                return text;
-            }
-            let error = String::from_utf8_lossy(&output.stderr);
-            assert!(Instant::now() < deadline, "{}: {script}\n{text}{error}\n{}", self.name, self.service_output());
-            std::thread::sleep(Duration::from_millis(200));
-        }
+            text = String::from_utf8_lossy(&output.stdout).into_owned();
+            error = String::from_utf8_lossy(&output.stderr).into_owned();
+            predicate(&text)
+        });
+        assert!(is_met, "{}: {script}\n{text}{error}\n{}", self.name, self.service_output());
+        text
     }
 
     /// The host process ids of the machine's processes.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use cluster_node::lifecycle::process_files;
 use rustix::process::Signal;
+use test_wait::{holds_within, let_time_pass};
 
 use crate::groups;
 use crate::lab::{self, Lab};
@@ -58,14 +59,7 @@ fn fail_over(
     }
     let poller = WebPoller::start(address);
     // The resource is online once the process runs; it listens a moment later.
-    let started_at = Instant::now();
-    let before = loop {
-        if let Some(sample) = web_poller::probe(address) {
-            break sample;
-        }
-        assert!(started_at.elapsed() < FAILOVER_TIMEOUT, "nobody answers at {address} while {owner} is up");
-        std::thread::sleep(Duration::from_millis(20));
-    };
+    let before = web_poller::wait_for_response(address);
     assert_eq!(before.node, owner);
     assert_eq!(lab.leader(), leader, "the leader has not changed meanwhile");
 
@@ -74,16 +68,10 @@ fn fail_over(
         KillMethod::LabKill => lab.node_action(&owner, "kill"),
         KillMethod::Sigkill => sigkill_node(test_dir, &owner),
     }
-    // Wait until another node responds, independently of the measuring poller.
-    while web_poller::probe(address).is_none_or(|sample| sample.node == owner) {
-        assert!(
-            killed_at.elapsed() < FAILOVER_TIMEOUT,
-            "nobody answers at {address} {FAILOVER_TIMEOUT:?} after {owner} was killed"
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    // The poller may be in the middle of a request; let it complete the next one.
-    std::thread::sleep(2 * web_poller::REQUEST_TIMEOUT);
+    let has_moved = holds_within(FAILOVER_TIMEOUT, || poller.has_seen(|sample| sample.node != owner));
+    assert!(has_moved, "nobody answers at {address} {FAILOVER_TIMEOUT:?} after {owner} was killed");
+    // Keep polling for a while, in case the former owner responds again.
+    let_time_pass(2 * web_poller::REQUEST_TIMEOUT);
     let probes = poller.stop();
     let first = probes.iter().find(|sample| sample.node != owner).expect("the poller saw the new owner");
     // From then on only the new owner may respond.

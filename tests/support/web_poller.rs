@@ -2,12 +2,13 @@
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use test_wait::wait_for;
 
 use crate::rest_client::WAIT_TIMEOUT;
 
@@ -30,7 +31,8 @@ pub struct Probe {
 /// A background thread that polls one address.
 pub struct WebPoller {
     should_stop: Arc<AtomicBool>,
-    thread: JoinHandle<Vec<Probe>>,
+    probes: Arc<Mutex<Vec<Probe>>>,
+    thread: JoinHandle<()>,
 }
 
 impl WebPoller {
@@ -39,15 +41,22 @@ impl WebPoller {
     pub fn start(address: SocketAddr) -> WebPoller {
         let should_stop = Arc::new(AtomicBool::new(false));
         let stop_flag = Arc::clone(&should_stop);
+        let probes = Arc::new(Mutex::new(Vec::new()));
+        let collected = Arc::clone(&probes);
         let thread = std::thread::spawn(move || {
-            let mut probes = Vec::new();
             while !stop_flag.load(Ordering::SeqCst) {
-                probes.extend(probe(address));
+                let response = probe(address);
+                collected.lock().unwrap_or_else(PoisonError::into_inner).extend(response);
+                #[expect(clippy::disallowed_methods, reason = "sets the pace of a client")]
                 std::thread::sleep(PAUSE);
             }
-            probes
         });
-        WebPoller { should_stop, thread }
+        WebPoller { should_stop, probes, thread }
+    }
+
+    /// Whether any response so far satisfies `predicate`.
+    pub fn has_seen(&self, predicate: impl Fn(&Probe) -> bool) -> bool {
+        self.probes.lock().unwrap_or_else(PoisonError::into_inner).iter().any(predicate)
     }
 
     /// Stops polling and returns the successful requests, in order.
@@ -57,7 +66,8 @@ impl WebPoller {
     #[must_use]
     pub fn stop(self) -> Vec<Probe> {
         self.should_stop.store(true, Ordering::SeqCst);
-        self.thread.join().expect("the poller did not panic")
+        self.thread.join().expect("the poller did not panic");
+        std::mem::take(&mut self.probes.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
@@ -80,14 +90,8 @@ pub fn probe(address: SocketAddr) -> Option<Probe> {
 /// # Panics
 /// When there is no response in time.
 pub fn wait_for_response(address: SocketAddr) -> Probe {
-    let started_at = Instant::now();
-    loop {
-        if let Some(result) = probe(address) {
-            return result;
-        }
-        assert!(started_at.elapsed() < WAIT_TIMEOUT, "nobody has answered at {address} in {WAIT_TIMEOUT:?}");
-        std::thread::sleep(PAUSE);
-    }
+    wait_for(WAIT_TIMEOUT, || probe(address))
+        .unwrap_or_else(|| panic!("nobody has answered at {address} in {WAIT_TIMEOUT:?}"))
 }
 
 /// An address on `ip` with a port that is currently free.

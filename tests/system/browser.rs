@@ -3,13 +3,13 @@
 
 use std::process::Stdio;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use test_requirements::requires;
 use wolfden_tests::browser::{run, wait_with_timeout};
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::virtual_hosts::Network;
-use wolfden_tests::{artifacts, eventually, report_metric};
+use wolfden_tests::{artifacts, report_metric};
 
 use super::secret_rotation;
 
@@ -17,7 +17,7 @@ use super::secret_rotation;
 #[test]
 fn demo_fits_one_screen_and_uses_the_terms_of_windows() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let text = run(&test_dir, "demo.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("the demo in a browser", &text);
     lab.shutdown();
@@ -27,7 +27,7 @@ fn demo_fits_one_screen_and_uses_the_terms_of_windows() {
 #[test]
 fn dashboard_shows_and_controls_demo() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let text = run(&test_dir, "dashboard.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("dashboard in a browser", &text);
     lab.shutdown();
@@ -37,7 +37,7 @@ fn dashboard_shows_and_controls_demo() {
 #[test]
 fn dashboard_explains_and_repairs_a_degraded_cluster() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let program = artifacts::cluster().display().to_string();
     let state_dir = test_dir.state_dir().display().to_string();
     let variables = [
@@ -54,7 +54,7 @@ fn dashboard_explains_and_repairs_a_degraded_cluster() {
 #[test]
 fn dashboard_has_an_address_for_every_page() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let text = run(&test_dir, "navigation.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("navigation in a browser", &text);
     lab.shutdown();
@@ -64,7 +64,7 @@ fn dashboard_has_an_address_for_every_page() {
 #[test]
 fn roles_are_made_and_changed_with_the_mouse() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 3));
+    let lab = when_healthy(Lab::up(&test_dir, 3));
     let programs = artifacts::cluster().parent().expect("a program is in a folder").display().to_string();
     let state_dir = test_dir.state_dir().display().to_string();
     let variables = [
@@ -81,7 +81,7 @@ fn roles_are_made_and_changed_with_the_mouse() {
 #[test]
 fn author_finds_why_is_alive_fails_without_a_terminal() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::up(&test_dir, 2));
+    let lab = when_healthy(Lab::up(&test_dir, 2));
     let text = run(&test_dir, "author.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("the author's page in a browser", &text);
     lab.shutdown();
@@ -101,7 +101,7 @@ fn dashboard_adds_nodes_and_disks() {
 #[test]
 fn dashboard_forecasts_and_says_whether_it_held() {
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let text = run(&test_dir, "forecast.mjs", &[("WOLFDEN_URL", lab.dashboard_url())]);
     assert_all_passed("forecasts in a browser", &text);
     lab.shutdown();
@@ -112,11 +112,8 @@ fn dashboard_forecasts_and_says_whether_it_held() {
 #[test]
 fn pictures_and_film_of_the_book_are_made() {
     let test_dir = TestDir::new();
-    let (lab, folder) = match std::env::var("WOLFDEN_PICTURES") {
-        // Pictures that are kept show the times of the demo as it is.
-        Ok(folder) => (Lab::demo(&test_dir), folder),
-        Err(_) => (with_tolerant_heartbeats(Lab::demo(&test_dir)), test_dir.path().display().to_string()),
-    };
+    let lab = when_healthy(Lab::demo(&test_dir));
+    let folder = std::env::var("WOLFDEN_PICTURES").unwrap_or_else(|_| test_dir.path().display().to_string());
     let variables = [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_PICTURES", folder.as_str())];
     assert_all_passed("pictures of the book", &run(&test_dir, "pictures.mjs", &variables));
     lab.shutdown();
@@ -140,7 +137,7 @@ fn quorum_pages_study_validate_and_draw_arbitrations_without_a_service() {
 fn quorum_pages_test_algorithms_and_draw_a_live_arbitration() {
     let library = artifacts::built("libarbitration_algorithms.so");
     let test_dir = TestDir::new();
-    let lab = with_tolerant_heartbeats(Lab::demo(&test_dir));
+    let lab = when_healthy(Lab::demo(&test_dir));
     let variables =
         [("WOLFDEN_URL", lab.dashboard_url()), ("WOLFDEN_ALGORITHMS", library.to_str().expect("a plain path"))];
     assert_all_passed("quorum pages in a lab", &run(&test_dir, "quorum.mjs", &variables));
@@ -186,12 +183,8 @@ fn remote_dashboard_opens_over_https() {
     assert_all_passed("dashboard over https", &text);
 }
 
-/// Lets a lab bear 4.75 s of silence in place of 1 s, and waits until it is whole. Beside a browser on a busy machine it would
-/// otherwise lose nodes by itself, in incidents that no step has caused. From 5 s on, validation would not call it a lab.
-fn with_tolerant_heartbeats(lab: Lab) -> Lab {
-    let change = json!({ "Properties": { "SameSubnetThreshold": 19 } });
-    // Until then it may be without quorum.
-    eventually(|| lab.diagnostics(), || lab.request("PATCH", "/cluster", change.clone()).is_accepted());
+/// Waits until every node is up and every resource is online.
+fn when_healthy(lab: Lab) -> Lab {
     let all =
         |list: &Value, is_ready: fn(&Value) -> bool| list.as_array().is_some_and(|list| list.iter().all(is_ready));
     lab.wait_until("/nodes", |nodes| all(nodes, |node| node["State"] == "Up"));

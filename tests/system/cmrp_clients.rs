@@ -9,6 +9,7 @@ use cluster_api::rpc::{RegCommand, RegValue, batch};
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::wide;
 use test_requirements::requires;
+use test_wait::let_time_pass;
 use wolfden_tests::artifacts;
 use wolfden_tests::cmrp_client::{self, Client, Raw, Tampering, Text, start_cmrp_demo};
 use wolfden_tests::test_dir::TestDir;
@@ -204,7 +205,7 @@ fn blocked_get_notify_sees_change_from_another_connection() {
         let (_, count, key): (u32, u32, u32) = first.call(GET_NOTIFY, &(port,));
         (first, count, key)
     });
-    std::thread::sleep(Duration::from_millis(300));
+    let_time_pass(Duration::from_millis(300));
     assert!(!waiter.is_finished(), "there are no events yet");
     let (_, code): (u32, u32) = second.call(OFFLINE_GROUP, &(group,));
     assert!(matches!(code, ERROR_SUCCESS | ERROR_IO_PENDING), "{code}");
@@ -342,7 +343,7 @@ fn disconnect_during_get_notify_frees_the_connection_slot() {
             client.call_and_disconnect(GET_NOTIFY, &(port,));
         }
         // The server checks once a second whether a waiting client has disconnected.
-        std::thread::sleep(Duration::from_secs(4));
+        let_time_pass(Duration::from_secs(4));
     }
     let _: u32 = Client::connect(address, 0).call(GET_CLUSTER_NAME, &());
     lab.shutdown();

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use cluster_analysis::forecast::{Forecast, GroupForecast, QuorumForecast};
 use serde_json::{Value, json};
+use test_wait::{Stopwatch, let_time_pass, wait_for};
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::combined_output;
@@ -31,8 +32,6 @@ const THRESHOLD: u32 = 20;
 const ARBITRATION_MS: u32 = 600;
 /// The pause between two requests of the client.
 const CLIENT_PAUSE: Duration = Duration::from_millis(20);
-/// The pause between two looks at the cluster.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A client's outage is near its range if it misses it by at most this much and a tenth. A forecast leaves out the time that the
 /// web server needs to listen, and the client's pauses.
 const CLIENT_TOLERANCE_MS: u64 = 1_000;
@@ -347,7 +346,6 @@ impl Trial<'_> {
         eventually(
             || format!("{}{}", ask(), self.lab.diagnostics()),
             || {
-                std::thread::sleep(POLL_INTERVAL);
                 let text = ask();
                 text.contains("quorum is kept")
                     && !text.contains("Changes in progress")
@@ -399,23 +397,23 @@ impl Trial<'_> {
                 let mut probes: Vec<Probe> = Vec::new();
                 while !is_done.load(Ordering::SeqCst) && started_at.elapsed() < due + 2 * TIMEOUT {
                     probes.extend(web_poller::probe(address));
+                    #[expect(clippy::disallowed_methods, reason = "sets the pace of a client")]
                     std::thread::sleep(CLIENT_PAUSE);
                 }
                 probes
             });
+            let mut stopwatch = Stopwatch::start();
             self.perform(fault);
             // That nothing changes shows only once a change would have been due.
-            let outcome = loop {
-                std::thread::sleep(POLL_INTERVAL);
-                let (outcome, elapsed) = (self.outcome(), started_at.elapsed());
+            let_time_pass(due.saturating_sub(stopwatch.elapsed()));
+            let outcome = wait_for(TIMEOUT, || {
+                let outcome = self.outcome();
                 let owner = outcome.1.iter().find(|(group, _)| group == "Web").map(|(_, node)| node.clone());
-                let is_final = elapsed > due
-                    && is_as_forecast(&outcome, forecast, before)
+                let is_final = is_as_forecast(&outcome, forecast, before)
                     && web_poller::probe(address).map(|answer| answer.node) == owner;
-                if is_final || elapsed > due + TIMEOUT {
-                    break outcome;
-                }
-            };
+                is_final.then_some(outcome)
+            });
+            let outcome = outcome.unwrap_or_else(|| self.outcome());
             is_done.store(true, Ordering::SeqCst);
             (outcome, client.join().expect("the client does not panic"))
         });

@@ -370,6 +370,7 @@ fn incident_mentions_a_stall_of_the_computer_that_lengthened_it() {
 
     // With its only node dead, the lab is a single process.
     lab::signal(lab.pid(), Signal::STOP);
+    #[expect(clippy::disallowed_methods, reason = "the lab's clock is stopped")]
     std::thread::sleep(Duration::from_secs(2));
     lab::signal(lab.pid(), Signal::CONT);
     lab.node_action("n1", "start");

@@ -10,6 +10,7 @@ use cluster_api::codes::win32::{
 };
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
+use test_wait::let_time_pass;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::RestClient;
@@ -95,7 +96,7 @@ fn invalid_requests_are_refused_and_change_nothing() {
     // Wait for the writes that resources and nodes make after coming online.
     lab.wait_for_state("/groups/Web", "Online");
     lab.wait_until("/nodes", |nodes| nodes.as_array().into_iter().flatten().all(|node| node["ProcessId"].is_number()));
-    std::thread::sleep(std::time::Duration::from_millis(500));
+    let_time_pass(std::time::Duration::from_millis(500));
     let before = StateSnapshot::capture(&lab);
 
     let mut count = 0;

@@ -194,6 +194,7 @@ impl Workload {
             thread::spawn(move || {
                 while !shared.is_done.load(Ordering::SeqCst) {
                     work(&shared);
+                    #[expect(clippy::disallowed_methods, reason = "sets the pace of a client")]
                     thread::sleep(interval);
                 }
             })
@@ -241,6 +242,7 @@ impl Shared {
             let Ok(Some(Ok(result))) = sent.map(|()| results.next()) else { break };
             assert_eq!(result, id.to_string());
             self.observed().acknowledged.insert(id);
+            #[expect(clippy::disallowed_methods, reason = "sets the pace of a client")]
             thread::sleep(INSERT_INTERVAL);
         }
         drop(input);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use serde_json::Value;
+use test_wait::{holds_within, wait_for};
 use wolfden_tests::report_metric;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, lab, processes};
@@ -18,7 +19,6 @@ const SCENARIO_TIMEOUT: Duration = Duration::from_secs(180);
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long an interrupted scenario may take to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The TMPDIR for scenarios. Every process that they start has it in its command line or environment.
 fn scenario_tmp_dir(test_dir: &TestDir) -> PathBuf {
@@ -37,14 +37,10 @@ fn spawn_scenario(test_dir: &TestDir, args: &[&str]) -> Child {
 
 /// Waits for a scenario to exit, and kills it on timeout.
 fn wait_for_exit(mut child: Child, timeout: Duration, description: &str) -> Output {
-    let started_at = Instant::now();
-    while child.try_wait().expect("the child process can be polled").is_none() {
-        if started_at.elapsed() > timeout {
-            // Its nodes end when it does.
-            child.kill().expect("the child process can be killed");
-            panic!("{description} takes longer than {timeout:?}: {:?}", child.wait_with_output());
-        }
-        std::thread::sleep(POLL_INTERVAL);
+    if wait_for(timeout, || child.try_wait().expect("the child process can be polled")).is_none() {
+        // Its nodes end when it does.
+        child.kill().expect("the child process can be killed");
+        panic!("{description} takes longer than {timeout:?}: {:?}", child.wait_with_output());
     }
     child.wait_with_output().expect("the child process can be awaited")
 }
@@ -197,11 +193,9 @@ fn unsupported_steps_are_rejected_before_starting() {
         ("nodes 1\nbegin\nuntil n1 is Up within 11min\n", "limit of 10 min"),
         ("nodes 1\njump\n", "line 2, column 1: 'jump' is neither"),
     ] {
-        let started_at = Instant::now();
         let (code, out) = run_scenario(&test_dir, &[&write_scenario(&test_dir, source), "--real"]);
         assert_eq!(code, Some(2), "{source}\n{out}");
         assert!(out.contains(part), "'{part}' is not in:\n{out}");
-        assert!(started_at.elapsed() < START_TIMEOUT);
         assert_nothing_left(&test_dir);
     }
 }
@@ -214,16 +208,10 @@ fn signals_clean_up_and_keep_flag_preserves_logs() {
     for signal in [Signal::INT, Signal::TERM] {
         let child = spawn_scenario(&test_dir, &[&source, "--real"]);
         let runner_pid = i32::try_from(child.id()).expect("a number");
-        let started_at = Instant::now();
         // The services of both nodes.
-        while processes::referencing(&tmp_dir).iter().filter(|process| process.id != runner_pid).count() < 2 {
-            assert!(
-                started_at.elapsed() < START_TIMEOUT,
-                "the lab did not start: {:?}",
-                processes::referencing(&tmp_dir)
-            );
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        let count = || processes::referencing(&tmp_dir).iter().filter(|process| process.id != runner_pid).count();
+        let has_started = holds_within(START_TIMEOUT, || count() >= 2);
+        assert!(has_started, "the lab did not start: {:?}", processes::referencing(&tmp_dir));
         lab::signal(runner_pid, signal);
         let output = wait_for_exit(child, EXIT_TIMEOUT, "an aborted scenario");
         let out = String::from_utf8_lossy(&output.stdout).into_owned();

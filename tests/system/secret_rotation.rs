@@ -5,6 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use test_requirements::requires;
+use test_wait::let_time_pass;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::report_metric;
 use wolfden_tests::test_dir::TestDir;
@@ -177,7 +178,7 @@ fn interrupted_rotation_can_be_repeated() {
             .stderr(Stdio::null())
             .spawn()
             .expect("the command can be started");
-        std::thread::sleep(Duration::from_millis(after_ms));
+        let_time_pass(Duration::from_millis(after_ms));
         let killed = if round % 2 == 0 { std::slice::from_ref(initiator) } else { machines.as_slice() };
         killed.iter().for_each(|machine| drop(machine.run_ok(KILL)));
         interrupted += u32::from(!rotation.wait().expect("the child process can be awaited").success());

@@ -5,6 +5,7 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use test_requirements::requires;
+use test_wait::wait_for;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::virtual_hosts::{Machine, Network};
 use wolfden_tests::{artifacts, report_metric};
@@ -15,8 +16,6 @@ use crate::secret_rotation::are_up;
 const TIMEOUT: Duration = Duration::from_secs(90);
 /// A value of the registry that nobody on the network may read.
 const SECRET_VALUE: &str = "read-me-on-the-wire";
-/// The default of SameSubnetDelay.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The commands of the page in their order, each with its machine.
 fn guide_commands() -> Vec<(String, String)> {
@@ -54,19 +53,13 @@ fn responding_node(client: &Machine) -> Option<String> {
 /// Waits until a node other than `previous` responds. Returns its name and the time that took.
 fn wait_for_new_owner(client: &Machine, previous: &str) -> (String, Duration) {
     let started_at = Instant::now();
-    loop {
-        match responding_node(client) {
-            Some(name) if name != previous => return (name, started_at.elapsed()),
-            Some(_) | None => {}
-        }
-        if started_at.elapsed() > TIMEOUT {
-            panic!(
-                "nobody took over from {previous}\n{}",
-                client.run("ip neigh; arping -c 1 -w 1 -I br0 10.0.0.101").status
-            );
-        }
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    let Some(owner) = wait_for(TIMEOUT, || responding_node(client).filter(|name| name != previous)) else {
+        panic!(
+            "nobody took over from {previous}\n{}",
+            client.run("ip neigh; arping -c 1 -w 1 -I br0 10.0.0.101").status
+        );
+    };
+    (owner, started_at.elapsed())
 }
 
 /// Without a lab, and asked for the first time, a node tells the failover from what the others saw, and does not guess its cause.
@@ -138,8 +131,6 @@ fn multi_machine_cluster_forms_and_survives_network_faults() {
     let client = &network.switch;
     let (first, _) = wait_for_new_owner(client, "nobody");
     let index = machines.iter().position(|machine| machine.name == first).expect("one of the three");
-    // The history dates a silence from the last heartbeat, which must therefore come after the role has started.
-    std::thread::sleep(2 * HEARTBEAT_INTERVAL);
     machines.remove(index).power_off();
     let (second, outage) = wait_for_new_owner(client, &first);
     report_metric(&format!(

@@ -6,8 +6,9 @@ use std::process::Command;
 
 use reqwest::Method;
 use serde_json::json;
+use test_wait::holds_within_async;
 
-use crate::quorum::harness::{DETECTION_TIME, Harness, Node};
+use crate::quorum::harness::{DETECTION_TIME, Harness, Node, TIMEOUT};
 use crate::support::{files_below, runtime};
 
 const EVENT_NODE_DOWN: u32 = 1135;
@@ -54,9 +55,9 @@ impl BackupMode {
         match self {
             BackupMode::Running => {
                 // Wait until the identity file lists both peers; it is not rewritten after that.
-                while harness.identity(&node.name)["peers"].as_object().is_none_or(|peers| peers.len() < 2) {
-                    tokio::time::sleep(DETECTION_TIME / 20).await;
-                }
+                let has_peers =
+                    async || harness.identity(&node.name)["peers"].as_object().is_some_and(|peers| peers.len() >= 2);
+                assert!(holds_within_async(TIMEOUT, has_peers).await, "{} has not recorded its peers", node.name);
                 snapshot_running_node(&from, &to);
                 node
             }

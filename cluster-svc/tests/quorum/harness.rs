@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_engine::state::FunctionalLevel;
 use cluster_node::lifecycle::process_files;
@@ -17,12 +17,12 @@ use cluster_server::startup::ReadyLine;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
+use test_wait::wait_for_async;
 
 use crate::support::rest_api::RestApi;
 
 /// Timeout of every wait in these tests.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// No cluster of these tests has more nodes.
 const MAX_NODES: usize = 3;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -268,18 +268,15 @@ impl Node {
         .await
     }
 
-    /// Creates groups until one is acknowledged. Returns its name and the time elapsed `since`.
-    pub(crate) async fn wait_for_write(&self, since: Instant) -> (String, Duration) {
-        let deadline = Instant::now() + TIMEOUT;
-        for number in 0.. {
-            let name = format!("{} {number}", self.name);
-            if self.try_create_group(&name).await {
-                return (name, since.elapsed());
-            }
-            assert!(Instant::now() < deadline, "{} accepts no write", self.name);
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-        unreachable!("the loop only exits by returning or panicking")
+    /// Creates groups until the node accepts one, and returns its name.
+    pub(crate) async fn wait_for_write(&self) -> String {
+        let mut attempt = 0;
+        let write = async || {
+            attempt += 1;
+            let name = format!("{} {attempt}", self.name);
+            self.try_create_group(&name).await.then_some(name)
+        };
+        wait_for_async(TIMEOUT, write).await.unwrap_or_else(|| panic!("{} accepts no write", self.name))
     }
 
     pub(crate) async fn cut_storage(&self, cut: bool) {

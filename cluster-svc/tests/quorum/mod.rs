@@ -7,12 +7,11 @@ pub(crate) mod harness;
 mod unauthenticated_peers;
 mod upgrade;
 
-use std::time::{Duration, Instant};
-
 use cluster_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
-use harness::{DETECTION_TIME, Harness};
+use harness::{DETECTION_TIME, Harness, TIMEOUT};
 use reqwest::Method;
 use serde_json::json;
+use test_wait::holds_within_async;
 
 use crate::support::runtime;
 
@@ -29,12 +28,8 @@ fn survivor_of_two_nodes_takes_over_with_a_disk_witness() {
         let messages = first.step_messages("Said").await;
         assert!(messages.iter().any(|text| text.contains("arbitration won")), "{messages:?}");
 
-        let since = Instant::now();
         first.kill();
-        let (written, elapsed) = second.wait_for_write(since).await;
-        println!("kill of the owner to the first committed write: {} ms", elapsed.as_millis());
-        let limit = DETECTION_TIME + Duration::from_secs(1);
-        assert!(elapsed < limit, "{elapsed:?} instead of {limit:?}");
+        let written = second.wait_for_write().await;
         let groups = second.groups().await;
         assert!(groups.contains(&"Before".to_owned()) && groups.contains(&written), "{groups:?}");
         // The last node needs no witness, but hosts it.
@@ -48,10 +43,8 @@ fn survivor_of_two_nodes_takes_over_with_a_disk_witness() {
         let first = harness.start("n1", &[]);
         first.wait_until_up(&["n1", "n2"]).await;
         first.wait_until_can_survive(&second).await;
-        let since = Instant::now();
         second.kill();
-        let (_, elapsed) = first.wait_for_write(since).await;
-        println!("the same in the other direction: {} ms", elapsed.as_millis());
+        first.wait_for_write().await;
         assert!(first.groups().await.contains(&written));
     });
 }
@@ -76,7 +69,7 @@ fn thawed_witness_owner_loses_no_acknowledged_write() {
             acknowledged
         };
         let others = async {
-            let (written, _) = second.wait_for_write(Instant::now()).await;
+            let written = second.wait_for_write().await;
             for name in ["Kept 1", "Kept 2"] {
                 assert!(second.try_create_group(name).await);
             }
@@ -146,11 +139,11 @@ fn one_of_three_forces_quorum_and_the_others_rejoin() {
         assert!(quorum["Lineage"].as_str().is_some_and(|lineage| lineage.starts_with("1-")), "{quorum}");
         // Now any one node may fail, even the one that forced quorum.
         first.kill();
-        second.wait_for_write(Instant::now()).await;
+        second.wait_for_write().await;
         // A normal start keeps the lineage.
         let first = harness.start("n1", &[]);
         first.wait_until_up(&["n1", "n2", "n3"]).await;
-        first.wait_for_write(Instant::now()).await;
+        first.wait_for_write().await;
     });
 }
 
@@ -168,13 +161,13 @@ fn a_cut_storage_path_moves_the_witness() {
         assert!(log.contains("storage path of this node is cut"), "{log}");
         // The node without storage may fail; the other keeps quorum.
         first.kill();
-        second.wait_for_write(Instant::now()).await;
+        second.wait_for_write().await;
         let first = harness.start("n1", &[]);
         first.wait_until_up(&["n1", "n2"]).await;
         first.wait_until_can_survive(&second).await;
         first.cut_storage(false).await;
         second.kill();
-        first.wait_for_write(Instant::now()).await;
+        first.wait_for_write().await;
         assert!(first.groups().await.contains(&"While it is cut".to_owned()));
     });
 }
@@ -194,7 +187,7 @@ fn a_node_with_prevent_quorum_only_joins() {
         }
         second.kill();
         let second = harness.start("n2", &["--force-quorum"]);
-        second.wait_for_write(Instant::now()).await;
+        second.wait_for_write().await;
         first.wait_until_up(&["n1", "n2"]).await;
         assert!(first.try_create_group("Together").await);
     });
@@ -208,9 +201,8 @@ fn evicted_node_logs_its_eviction_once() {
         nodes.remove(2).kill();
         nodes[0].wait_until("/nodes/n3", |node| node["State"] == "Down").await;
         // Eviction is refused until the node is fenced.
-        while nodes[0].send(Method::DELETE, "/nodes/n3", None).await.0 != 202 {
-            tokio::time::sleep(DETECTION_TIME / 10).await;
-        }
+        let evict = async || nodes[0].send(Method::DELETE, "/nodes/n3", None).await.0 == 202;
+        assert!(holds_within_async(TIMEOUT, evict).await, "n3 cannot be evicted");
         let third = harness.start("n3", &[]);
         let count_messages = |log: &str| log.matches("no longer a member of its cluster").count();
         let is_reported_once = |events: &serde_json::Value| {

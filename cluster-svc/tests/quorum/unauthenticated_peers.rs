@@ -9,6 +9,7 @@ use std::time::Duration;
 use cluster_engine::state::JoinClaim;
 use cluster_node::net::join::{self, JoinError, JoinRequest};
 use cluster_node::security::cluster_secret::Secret;
+use test_wait::holds_within_async;
 
 use crate::quorum::harness::Harness;
 use crate::support::runtime;
@@ -120,9 +121,8 @@ impl ConnectionFlood {
 
     /// Waits until a node closes one, which means that its slots for unauthenticated connections are full.
     async fn wait_until_saturated(&self) {
-        while self.closed.load(Ordering::Acquire) == 0 {
-            tokio::time::sleep(RECONNECT_INTERVAL).await;
-        }
+        let has_closed = holds_within_async(super::TIMEOUT, async || self.closed.load(Ordering::Acquire) > 0).await;
+        assert!(has_closed, "no connection was closed");
     }
 }
 

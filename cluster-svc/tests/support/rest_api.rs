@@ -1,14 +1,14 @@
 //! Untyped requests to the REST API of a node or a lab, and polling.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_client::rest::{Client, NoResponse};
 use cluster_node::security::api_token::Token;
 use reqwest::Method;
 use serde_json::Value;
+use test_wait::holds_within_async;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A client of one address. Paths are relative to `/api/v1`, and a body that is no JSON is returned as `Null`.
 pub(crate) struct RestApi(Client);
@@ -46,14 +46,12 @@ impl RestApi {
 
     /// Polls `path` until its body satisfies `predicate`, and returns it. Panics on timeout.
     pub(crate) async fn wait_until(&self, path: &str, predicate: impl Fn(&Value) -> bool) -> Value {
-        let deadline = Instant::now() + WAIT_TIMEOUT;
-        loop {
-            let value = self.get(path).await;
-            if predicate(&value) {
-                return value;
-            }
-            assert!(Instant::now() < deadline, "{path} of {} is still {value}", self.0.url());
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
+        let mut value = Value::Null;
+        let is_met = async || {
+            value = self.get(path).await;
+            predicate(&value)
+        };
+        assert!(holds_within_async(WAIT_TIMEOUT, is_met).await, "{path} of {} is still {value}", self.0.url());
+        value
     }
 }

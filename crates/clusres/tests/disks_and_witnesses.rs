@@ -140,9 +140,7 @@ fn terminate_aborts_a_pending_online() {
     let resource = open_disk(&cluster, "n1", &[]);
     resource.start_online();
     assert!(resource.wait_for_reports(1), "a long arbitration reports progress");
-    let started = Instant::now();
-    resource.terminate();
-    assert!(started.elapsed() < Duration::from_secs(3), "{:?}", started.elapsed());
+    common::assert_terminate_aborts(&resource);
     assert_eq!(resource.wait_at_most(Duration::ZERO), Outcome::Silent);
 }
 

@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clusres::{GenericApplication, IpAddress, NetworkName};
 use common::{TestCluster, assert_logged, eventually, id_of, is_group_alive, kill_group, list, number, text};
@@ -99,9 +99,7 @@ fn terminate_aborts_a_pending_offline() {
     app.start_offline();
     let reports = app.reports().len();
     assert!(app.wait_for_reports(reports + 1), "a long offline reports progress");
-    let started = Instant::now();
-    app.terminate();
-    assert!(started.elapsed() < Duration::from_secs(4), "{:?}", started.elapsed());
+    common::assert_terminate_aborts(&app);
     eventually("all of the group is dead", || !is_group_alive(group));
 }
 
@@ -113,9 +111,7 @@ fn terminate_aborts_a_pending_online() {
     let env = clusres::environment::NodeEnvironment { guard: guard.into(), ..cluster.node_environment("n1") };
     let app = cluster.open_in::<GenericApplication>(&env, "app", &[("CommandLine", text("true"))]);
     app.start_online();
-    let started = Instant::now();
-    app.terminate();
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+    common::assert_terminate_aborts(&app);
     assert_eq!(app.wait_at_most(Duration::ZERO), Outcome::Silent, "a terminated online reports nothing");
 }
 

@@ -2,7 +2,7 @@
 
 use crate::common;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clusres::GenericScript;
 use clusres::environment::NodeEnvironment;
@@ -162,9 +162,7 @@ fn terminate_aborts_a_pending_online() {
     eventually("the script is in Online", || recorded_calls(&cluster).contains(&"Online".to_owned()));
     let reports = resource.reports().len();
     assert!(resource.wait_for_reports(reports + 1), "a long online reports progress");
-    let started = Instant::now();
-    resource.terminate();
-    assert!(started.elapsed() < Duration::from_secs(5), "{:?}", started.elapsed());
+    common::assert_terminate_aborts(&resource);
     assert_eq!(recorded_calls(&cluster), ["Open", "Online", "Open", "Terminate", "Close"]);
     assert_eq!(resource.wait_at_most(Duration::ZERO), Outcome::Silent);
 }

@@ -1,12 +1,13 @@
 //! A resource's child processes, here without a guard.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_PROCESS_ABORTED, ERROR_TIMEOUT};
 use resapi::process::{Exit, Signal};
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Process, Program, Properties, ResourceType, Result, Value, Worker};
 use test_requirements::requires;
+use test_wait::wait_for;
 
 /// Runs the script Setup to its end, and then Server.
 struct Shell;
@@ -88,14 +89,7 @@ fn open(properties: &[(&str, &str)]) -> testing::Resource {
 }
 
 fn eventually<T>(what: &str, check: impl Fn() -> Option<T>) -> T {
-    let started_at = Instant::now();
-    loop {
-        if let Some(result) = check() {
-            return result;
-        }
-        assert!(started_at.elapsed() < WAIT, "{what}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_for(WAIT, check).expect(what)
 }
 
 fn logged_ids(resource: &testing::Resource) -> Vec<String> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use resapi::codes::win32::{ERROR_BUSY, ERROR_OPERATION_ABORTED};
 use resapi::testing::{self, Outcome, Resource, WAIT};
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Value, Worker};
+use test_wait::holds_within;
 
 const FOR_EVER: Duration = Duration::from_secs(1_000_000);
 
@@ -75,11 +76,7 @@ fn open(name: &str, mode: &str) -> Resource {
 }
 
 fn wait_until(condition: impl Fn() -> bool) {
-    let started = std::time::Instant::now();
-    while !condition() {
-        assert!(started.elapsed() < WAIT, "it has not happened");
-        std::thread::sleep(Duration::from_millis(1));
-    }
+    assert!(holds_within(WAIT, condition), "it has not happened");
 }
 
 #[test]

@@ -1,12 +1,13 @@
 //! Guards and `Running`: what is cleaned up, when, and in which order.
 
 use std::sync::mpsc::{self, Receiver, Sender};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES;
 use resapi::codes::win32::ERROR_RESOURCE_PROPERTIES_STORED;
 use resapi::testing::{self, Outcome, Resource, WAIT};
 use resapi::{Context, Control, Guard, Properties, ResourceType, Result, Value, Worker, property_list};
+use test_wait::holds_within;
 
 const IS_RUNNING: u32 = 0x0120_0001;
 const PANIC: u32 = 0x0120_0005;
@@ -113,11 +114,7 @@ fn steps(resource: &Resource) -> Vec<String> {
 }
 
 fn wait_until_blocked(resource: &Resource) {
-    let started_at = Instant::now();
-    while !resource.has_logged("step: blocked") {
-        assert!(started_at.elapsed() < WAIT);
-        std::thread::yield_now();
-    }
+    assert!(holds_within(WAIT, || resource.has_logged("step: blocked")));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use resapi::codes::win32::{
     ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING, ERROR_RESOURCE_FAILED,
@@ -10,6 +10,7 @@ use resapi::codes::win32::{
 };
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Error, FailureNotice, Properties, QuorumLost, ResourceType, Result, Value, Worker};
+use test_wait::holds_within;
 
 /// The recorded calls of all resources, in order: resource name and entry.
 static CALL_LOG: Mutex<Vec<(String, String)>> = Mutex::new(Vec::new());
@@ -234,13 +235,9 @@ fn error_or_panic_in_is_alive_fails_the_health_check() {
 #[test]
 fn terminate_wakes_a_waiting_online_and_nothing_is_reported() {
     let (resource, name) = open_scripted(&[("online", "wait")]);
-    let started_at = Instant::now();
     assert_eq!(resource.start_online(), ERROR_IO_PENDING);
-    while calls_of(&name).is_empty() {
-        std::thread::yield_now();
-    }
+    assert!(holds_within(WAIT, || !calls_of(&name).is_empty()));
     resource.terminate();
-    assert!(started_at.elapsed() < WAIT, "terminate wakes the worker before its wait ends");
     assert_eq!(resource.reports(), []);
     assert!(resource.has_logged("Online was aborted"));
     drop(resource);
@@ -253,9 +250,7 @@ fn terminate_wakes_a_waiting_online_and_nothing_is_reported() {
 fn an_offline_overtakes_a_pending_online() {
     let (resource, name) = open_scripted(&[("online", "wait")]);
     resource.start_online();
-    while calls_of(&name).is_empty() {
-        std::thread::yield_now();
-    }
+    assert!(holds_within(WAIT, || !calls_of(&name).is_empty()));
     assert_eq!(resource.offline(), Outcome::Offline);
     assert_eq!(calls_of(&name), ["online", "woken", "terminate"]);
     assert_eq!(resource.reports(), [(OFFLINE, 1)]);
@@ -277,10 +272,9 @@ fn terminate_response_to_a_report_stops_the_worker() {
 
 #[test]
 fn online_returns_without_waiting_for_the_worker() {
-    let (resource, _) = open_scripted(&[("online", "wait")]);
-    let started_at = Instant::now();
+    let (resource, name) = open_scripted(&[("online", "wait")]);
     assert_eq!(resource.start_online(), ERROR_IO_PENDING);
-    assert!(started_at.elapsed() < WAIT / 2);
+    assert!(calls_of(&name).iter().all(|call| call != "waited"));
     assert_eq!(resource.wait_at_most(Duration::ZERO), Outcome::Silent);
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use resapi::testing::{self, Outcome};
 use resapi::{Context, Control, Properties, ResourceType, Result, Value, Worker};
+use test_wait::holds_within;
 
 /// A control code whose output says whether the service runs, and whether `online` has been entered.
 const GET_STATE: u32 = 0x0120_0001;
@@ -114,9 +115,6 @@ fn online_that_the_monitor_no_longer_awaits_is_undone() {
     resource.answer_reports_with_terminated(true);
     resource.start_online();
     assert!(resource.wait_for_reports(1));
-    let deadline = std::time::Instant::now() + testing::WAIT;
-    while resource.control(GET_STATE, &[]).1[0] == 1 {
-        assert!(std::time::Instant::now() < deadline, "it stays in service");
-        std::thread::yield_now();
-    }
+    let has_stopped = holds_within(testing::WAIT, || resource.control(GET_STATE, &[]).1[0] != 1);
+    assert!(has_stopped, "it stays in service");
 }

@@ -1,7 +1,6 @@
 //! The built-in types in a monitor: real applications, addresses and disks.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use cluster_api::call::{Cause, EntryPoint, Status};
 use cluster_api::codes::control::*;
@@ -11,6 +10,7 @@ use cluster_api::codes::win32::{
 };
 use resapi_sys_mock::property_list::{self, Value};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, built_in_type, timing};
 
@@ -38,11 +38,7 @@ fn to_pid(pid: u32) -> Pid {
 }
 
 fn wait_for_process_exit(pid: u32) {
-    let deadline = Instant::now() + TIMEOUT;
-    while is_running(pid) {
-        assert!(Instant::now() < deadline, "process {pid} is still there");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    assert!(holds_within(TIMEOUT, || !is_running(pid)), "process {pid} is still there");
 }
 
 fn open_application(service: &mut FakeService, id: u128) {

@@ -1,11 +1,11 @@
 //! Registry checkpoints: restored before Online, saved while online and after Offline.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
 
 use cluster_api::call::{EntryPoint, Status};
 use resapi_sys_mock::abi::REG_SZ;
 use resapi_sys_mock::wide;
+use test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::misbehave_example;
@@ -47,11 +47,8 @@ fn checkpoint_is_restored_before_online_and_saved_on_offline() {
     assert!(std::fs::read_to_string(&file).expect("restored").contains("dword:00000007"));
     // A change while online is saved by the polls.
     std::fs::write(&file, reg_text(8)).expect("writable");
-    let deadline = Instant::now() + TIMEOUT;
-    while stored_checkpoint(&service) != reg_text(8) {
-        assert!(Instant::now() < deadline, "{}", stored_checkpoint(&service));
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    let is_stored = holds_within(TIMEOUT, || stored_checkpoint(&service) == reg_text(8));
+    assert!(is_stored, "{}", stored_checkpoint(&service));
     std::fs::write(&file, reg_text(9)).expect("writable");
     assert_eq!(service.call_and_wait(1, EntryPoint::Offline), Status::Offline);
     assert_eq!(stored_checkpoint(&service), reg_text(9));

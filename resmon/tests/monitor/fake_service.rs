@@ -20,6 +20,7 @@ use resmon::harness::{LEASE_MS, MonitorConnection, Service};
 use resmon::protocol::{
     FromMonitor, LEASE_PING_MS, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor,
 };
+use test_wait::wait_for;
 
 /// The timeout of every wait in a test.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
@@ -307,14 +308,8 @@ impl FakeService {
 
     /// Waits until the monitor process has ended.
     pub(crate) fn wait_for_exit(&mut self) -> ExitStatus {
-        let deadline = Instant::now() + TIMEOUT;
-        while Instant::now() < deadline {
-            if let Some(status) = self.monitor.try_wait().expect("our own child") {
-                return status;
-            }
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        panic!("the monitor did not exit. Received: {:#?}", self.received_messages());
+        let status = wait_for(TIMEOUT, || self.monitor.try_wait().expect("our own child"));
+        status.unwrap_or_else(|| panic!("the monitor did not exit. Received: {:#?}", self.received_messages()))
     }
 
     /// Requests a shutdown and checks that the monitor exits with 0.

@@ -1,11 +1,10 @@
 //! The threads of a monitor: none for a resource that is not being called, and enough when calls block.
 
-use std::time::{Duration, Instant};
-
 use cluster_api::call::{Cause, EntryPoint, Status, Timing};
 use cluster_api::codes::win32::ERROR_OPERATION_ABORTED;
 use cluster_api::{Guid, Millis};
 use resmon::protocol::{Fault, FaultChange, FromMonitor, InjectedFault, ToMonitor};
+use test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, timing, type_spec};
 use crate::fixture_libraries::{counter_library, hello_library};
@@ -22,10 +21,9 @@ fn quiet_timing() -> Timing {
 /// Waits until the monitor has only its permanent threads. Without `/proc` they cannot be counted.
 fn wait_until_idle(service: &FakeService) {
     let count = || std::fs::read_dir(format!("/proc/{}/task", service.process_id())).expect("it runs").count();
-    let deadline = Instant::now() + TIMEOUT;
-    while cfg!(target_os = "linux") && count() > PERMANENT_THREADS {
-        assert!(Instant::now() < deadline, "the monitor still has {} threads", count());
-        std::thread::sleep(Duration::from_millis(20));
+    if cfg!(target_os = "linux") {
+        let is_idle = holds_within(TIMEOUT, || count() <= PERMANENT_THREADS);
+        assert!(is_idle, "the monitor still has {} threads", count());
     }
 }
 

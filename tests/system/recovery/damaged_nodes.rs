@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
+use test_wait::let_time_pass;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -219,7 +220,7 @@ fn lab_reports_service_exit_reason() {
     run_cli_ok(&test_dir, &["registry", "set", "", "ClusSvcHangTimeout", "6", "--type", "REG_DWORD"].map(String::from));
     lab.node("n2").wait_until("/cluster", |cluster| cluster["Properties"]["ClusSvcHangTimeout"] == 6);
     lab.node_action("n2", "freeze");
-    std::thread::sleep(std::time::Duration::from_secs(7));
+    let_time_pass(std::time::Duration::from_secs(7));
     lab.node_action("n2", "thaw");
     lab.wait_until("/events?limit=1000", |_| !lab.events_containing("the Cluster service on n2 exited").is_empty());
     let events = format!("{:?}", lab.events_containing("the Cluster service on n2 exited"));

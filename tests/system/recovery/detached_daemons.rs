@@ -4,11 +4,12 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_node::lifecycle::process_files;
 use rustix::process::Signal;
 use serde_json::json;
+use test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -77,11 +78,7 @@ fn pid_file(test_dir: &TestDir, node: &str) -> PathBuf {
 }
 
 fn wait_until(description: &str, condition: impl Fn() -> bool) {
-    let started_at = Instant::now();
-    while !condition() {
-        assert!(started_at.elapsed() < TIMEOUT, "did not happen: {description}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    assert!(holds_within(TIMEOUT, condition), "did not happen: {description}");
 }
 
 /// Whether the process is alive and not stopped.

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use cluster_api::codes::win32::{ERROR_CLUSTER_NO_QUORUM, ERROR_GROUP_NOT_FOUND};
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_wait::{Stopwatch, holds_within};
 use wolfden_tests::groups;
 use wolfden_tests::lab::{Lab, signal};
 use wolfden_tests::processes;
@@ -46,20 +47,22 @@ fn quorum_loss_stops_resources_in_time_and_recovers() {
         let poller = WebPoller::start(address);
         let server_pid = web_poller::wait_for_response(address).pid;
         let process = i32::try_from(server_pid).ok().and_then(processes::Process::find).expect("the web server");
-        let lab_time = lab.clock();
         // Signals silence both nodes at a known moment. A request to the lab takes an unknown time before it does.
         let services: Vec<i32> = others.iter().map(|name| lab.service_pid(name)).collect();
         services.iter().for_each(|pid| signal(*pid, Signal::STOP));
         let killed_at = Instant::now();
-        let killed_at_lab_time = lab_time();
-        while process.is_alive() {
-            assert!(
-                killed_at.elapsed() < Duration::from_secs(20),
-                "{survivor} still runs the application without quorum"
-            );
-            std::thread::sleep(Duration::from_millis(1));
-        }
-        let elapsed = lab_time() - killed_at_lab_time;
+        let mut stopwatch = Stopwatch::start();
+        // The last time at which the process was seen alive, so that a delay of this test does not count.
+        let mut elapsed = Duration::ZERO;
+        let has_exited = holds_within(Duration::from_secs(20), || {
+            let checked_at = stopwatch.elapsed();
+            let is_alive = process.is_alive();
+            if is_alive {
+                elapsed = checked_at;
+            }
+            !is_alive
+        });
+        assert!(has_exited, "{survivor} still runs the application without quorum");
         lab.request_ok("POST", "/lab/kill", json!({ "Nodes": others }));
         let probes = poller.stop();
         let last_response =

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use cluster_api::codes::win32::{ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_READY};
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_wait::{holds_within, wait_for};
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -237,30 +238,24 @@ fn interface_count(lab: &Lab) -> usize {
 
 /// Evicts a stopped node, retrying while the others cannot yet be sure that its resources have stopped.
 fn evict(lab: &Lab, name: &str) {
-    let started_at = Instant::now();
-    loop {
+    let is_evicted = holds_within(Duration::from_secs(10), || {
         let response = lab.request("DELETE", &format!("/nodes/{name}"), Value::Null);
-        if response.is_accepted() {
-            return;
-        }
-        assert_eq!(response.code(), Some(ERROR_CLUSTER_NODE_NOT_READY), "{}", response.text);
-        assert!(started_at.elapsed() < Duration::from_secs(10), "{}", response.text);
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        assert!(response.is_accepted() || response.code() == Some(ERROR_CLUSTER_NODE_NOT_READY), "{}", response.text);
+        response.is_accepted()
+    });
+    assert!(is_evicted, "{name} is still not ready to be evicted");
 }
 
 /// Starts the evicted node with its old data: it must not rejoin or disturb the others.
 fn assert_evicted_node_cannot_rejoin(test_dir: &TestDir, lab: &Lab) {
     let mut child = Service::command(test_dir, "n4", &[]).spawn().expect("the command can be started");
-    let started_at = Instant::now();
-    while started_at.elapsed() < Duration::from_secs(5)
-        && child.try_wait().expect("the child process can be polled").is_none()
-    {
+    // The service may exit, or keep trying. Either way, the cluster must not change.
+    let _ = wait_for(Duration::from_secs(5), || {
         let nodes = lab.get("/nodes");
         assert_eq!(nodes.as_array().map(Vec::len), Some(3), "{nodes}");
         assert_eq!(lab.get("/groups/Kept")["State"], "Online");
-        std::thread::sleep(Duration::from_millis(50));
-    }
+        child.try_wait().expect("the child process can be polled")
+    });
     lab::signal(i32::try_from(child.id()).unwrap_or(0), Signal::TERM);
     child.wait().expect("the child process can be awaited");
     lab.wait_for_nodes(&ALL_NODES, "Up");

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use test_wait::let_time_pass;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -42,7 +43,7 @@ fn stopped_node_stays_down_and_crashed_node_restarts() {
     run_cli(&lab, "node stop n3");
     lab.wait_until("/lab", |_| lab.lab_node_status("n3")["Process"] == "stopped");
     // Wait long enough for an automatic restart to show.
-    std::thread::sleep(Duration::from_millis(4 * RECOVER_MS));
+    let_time_pass(Duration::from_millis(4 * RECOVER_MS));
     let stopped = lab.lab_node_status("n3");
     assert_eq!((&stopped["Process"], &stopped["Restarts"]), (&json!("stopped"), &json!(0)), "{stopped}");
     lab.wait_for_nodes(&["n3"], "Down");

@@ -1,14 +1,13 @@
 //! Control codes end to end: a clusapi program, two services, their monitors and a library. Codes are routed as
 //! reference 05.3 says, internal ones are sent when 01.8 says, and registry checkpoints follow their resource.
 
-use std::time::Instant;
-
 use cluster_api::codes::control::*;
 use cluster_api::codes::routing::{Fallback, Route, route};
 use cluster_api::codes::win32::{ERROR_ALREADY_EXISTS, ERROR_FILE_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 use serde_json::json;
+use test_wait::holds_within;
 use wolfden_tests::artifacts;
-use wolfden_tests::control_code_lab::{ControlCodeLab, POLL_INTERVAL, TIMEOUT};
+use wolfden_tests::control_code_lab::{ControlCodeLab, TIMEOUT};
 use wolfden_tests::groups;
 
 /// Name, object and value of each control code, except for objects that this cluster does not have.
@@ -183,11 +182,9 @@ fn registry_checkpoint_follows_its_resource() {
         format!("{header}[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\"Port\"=dword:{port:08x}\r\n\r\n")
     };
     let wait_for_content = |node: &str, expected: &str| {
-        let deadline = Instant::now() + TIMEOUT;
-        while !std::fs::read_to_string(file(node)).is_ok_and(|text| text.contains(expected)) {
-            assert!(Instant::now() < deadline, "{node}: no {expected} in {:?}", std::fs::read_to_string(file(node)));
-            std::thread::sleep(POLL_INTERVAL);
-        }
+        let read = || std::fs::read_to_string(file(node));
+        let has_content = holds_within(TIMEOUT, || read().is_ok_and(|text| text.contains(expected)));
+        assert!(has_content, "{node}: no {expected} in {:?}", read());
     };
     groups::bring_online(lab, "G");
     if groups::owner(lab, "G") != "n2" {

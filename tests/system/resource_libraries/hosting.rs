@@ -9,10 +9,12 @@ use cluster_api::codes::win32::{ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED,
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
 use test_requirements::requires;
+use test_wait::{holds_within, let_time_pass, wait_for};
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;
+use wolfden_tests::rest_client::WAIT_TIMEOUT;
 use wolfden_tests::rest_client::{RestClient, RestResponse};
 use wolfden_tests::test_dir::TestDir;
 
@@ -108,7 +110,7 @@ fn rust_and_c_libraries_complete_the_resource_lifecycle() {
     lab.wait_for_state("/resources/Steps", "OnlinePending");
     let response = lab.post_and_wait("/resources/Steps/offline", json!({ "Force": true }));
     assert_eq!(response["Resource"]["State"], "Offline", "{response}");
-    std::thread::sleep(Duration::from_millis(u64::from(4 * STEP_MS)));
+    let_time_pass(Duration::from_millis(u64::from(4 * STEP_MS)));
     assert_eq!(lab.get("/resources/Steps")["State"], "Offline", "late reports of the terminated Online are ignored");
     assert_eq!(lab.post_and_wait("/resources/Steps/online", json!({}))["Resource"]["State"], "Online");
 
@@ -284,7 +286,7 @@ fn attaching_a_debugger_does_not_fail_the_resource() {
         .expect("the command can be started");
     let output = combined_output(&output);
     assert!(output.contains("#0") && output.contains("CounterIsAlive"), "{line}: {output}{}", lab.diagnostics());
-    std::thread::sleep(Duration::from_secs(1));
+    let_time_pass(Duration::from_secs(1));
     assert_eq!(
         (&lab.get("/resources/Steps")["State"], failure_count(&lab, "Steps")),
         (&json!("Online"), 0),
@@ -315,29 +317,21 @@ fn library_check_is_cancelled_when_the_client_disconnects() {
     let url = lab.url().to_owned();
     let aborting_client = std::thread::spawn(move || {
         let client = RestClient::with_timeout(&url, Duration::from_secs(4));
-        std::iter::repeat_with(|| check(&client, "Counter", true))
-            .take(50)
-            .find(|response| response.code() != Some(ERROR_BUSY))
+        wait_for(WAIT_TIMEOUT, || {
+            Some(check(&client, "Counter", true)).filter(|response| response.code() != Some(ERROR_BUSY))
+        })
     });
-    let busy = std::iter::repeat_with(|| {
-        std::thread::sleep(Duration::from_millis(100));
-        check(&lab, "Counter", false)
+    let busy = wait_for(WAIT_TIMEOUT, || {
+        Some(check(&lab, "Counter", false)).filter(|response| response.code() == Some(ERROR_BUSY))
     });
-    let busy = busy.take(50).find(|response| response.code() == Some(ERROR_BUSY));
     assert!(
         busy.is_some_and(|response| response.text.contains("Counter is being checked")),
         "a second check is refused meanwhile"
     );
     let aborted = aborting_client.join().expect("the thread did not panic").expect("the check was accepted");
     assert!(!aborted.text.contains("event: report"), "{}", aborted.text);
-    let retries = std::iter::repeat_with(|| {
-        std::thread::sleep(Duration::from_millis(200));
-        check(&lab, "Counter", false)
-    });
-    assert!(
-        retries.take(50).any(|response| response.is_accepted()),
-        "the check still runs after the client disconnected"
-    );
+    let is_free = holds_within(Duration::from_secs(10), || check(&lab, "Counter", false).is_accepted());
+    assert!(is_free, "the check still runs after the client disconnected");
 
     let builtin = check(&lab, "IP Address", false);
     assert!(builtin.text.contains("part of Wolfden"), "{}", builtin.text);

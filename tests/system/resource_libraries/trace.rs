@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_view::trace::{TraceRecordKind as Kind, TraceRecordView, TraceView};
 use serde_json::{Value, json};
@@ -45,19 +45,10 @@ fn trace(lab: &Lab) -> TraceView {
 
 /// Waits for a record, and returns the first that matches.
 fn wait_for(lab: &Lab, what: &str, is_match: impl Fn(&TraceRecordView) -> bool) -> TraceRecordView {
-    let deadline = Instant::now() + WINE_START_TIMEOUT;
-    loop {
-        let records = trace(lab).records;
-        if let Some(found) = records.iter().find(|record| is_match(record)) {
-            return found.clone();
-        }
-        assert!(
-            Instant::now() < deadline,
-            "the trace has no {what}: {:#?}",
-            records.iter().map(line).collect::<Vec<_>>()
-        );
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    let found = test_wait::wait_for(WINE_START_TIMEOUT, || trace(lab).records.into_iter().find(&is_match));
+    found.unwrap_or_else(|| {
+        panic!("the trace has no {what}: {:#?}", trace(lab).records.iter().map(line).collect::<Vec<_>>())
+    })
 }
 
 fn line(record: &TraceRecordView) -> String {
@@ -164,17 +155,13 @@ impl Follower {
     }
 
     fn wait_until(&self, what: &str, is_match: impl Fn(&TraceRecordView) -> bool) -> Vec<TraceRecordView> {
-        let deadline = Instant::now() + Duration::from_secs(60);
-        loop {
-            let text = std::fs::read_to_string(&self.1).expect("the file");
+        let read = || std::fs::read_to_string(&self.1).expect("the file");
+        let records = test_wait::wait_for(Duration::from_secs(60), || {
             let records: Vec<TraceRecordView> =
-                text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
-            if records.iter().any(&is_match) {
-                return records;
-            }
-            assert!(Instant::now() < deadline, "{what} was not printed: {text}");
-            std::thread::sleep(Duration::from_millis(100));
-        }
+                read().lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
+            records.iter().any(&is_match).then_some(records)
+        });
+        records.unwrap_or_else(|| panic!("{what} was not printed: {}", read()))
     }
 }
 

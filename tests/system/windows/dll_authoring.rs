@@ -3,12 +3,12 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
 use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
 use test_requirements::requires;
+use test_wait::holds_within;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -52,17 +52,13 @@ fn documented_quick_start_ends_in_failover() {
         }
         last = line;
     }
-    let started_at = Instant::now();
-    loop {
+    let has_moved = holds_within(WINE_START_TIMEOUT, || {
         let list = run(last);
         let row: Vec<&str> =
             list.lines().find(|row| row.starts_with("G ")).unwrap_or_default().split_whitespace().collect();
-        if matches!(row[..], ["G", current_owner, "Online"] if current_owner != owner) {
-            break;
-        }
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "{owner} was killed: {list}{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(200));
-    }
+        matches!(row[..], ["G", current_owner, "Online"] if current_owner != owner)
+    });
+    assert!(has_moved, "{owner} was killed: {}{}", run(last), lab.diagnostics());
     assert_eq!(lab.get("/resources/R")["ResourceType"], "Hello");
     lab.shutdown();
 }
@@ -240,16 +236,9 @@ fn run_lifecycle(lab: &Lab, test_dir: &TestDir, example: &Example, library: &Pat
     let body = json!({ "Name": "R", "Group": "G", "ResourceType": example.resource_type });
     lab.request_ok("POST", "/resources", body);
     // Wait until the resource is open; the first time, this includes creating the Wine prefixes.
-    let started_at = Instant::now();
-    while lab.request("GET", "/resources/R/parameters", Value::Null).status != 200 {
-        assert!(
-            started_at.elapsed() < WINE_START_TIMEOUT,
-            "{} is not open{}",
-            example.resource_type,
-            lab.diagnostics()
-        );
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    let is_open =
+        holds_within(WINE_START_TIMEOUT, || lab.request("GET", "/resources/R/parameters", Value::Null).status == 200);
+    assert!(is_open, "{} is not open{}", example.resource_type, lab.diagnostics());
     let properties = example.properties.to_string().replace("FOLDER", &folder);
     let properties: Value = serde_json::from_str(&properties).expect("made from JSON");
     if properties.as_object().is_some_and(|all| !all.is_empty()) {

@@ -5,11 +5,11 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use test_requirements::requires;
+use test_wait::holds_within;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
@@ -231,12 +231,9 @@ impl Harness {
     }
 
     fn wait(&self, what: &str, is_done: impl Fn() -> bool) {
-        let deadline = Instant::now() + WINE_START_TIMEOUT;
-        while !is_done() {
-            let all =
-                || self.expected.iter().map(|(name, node, _)| format!("{name} {node}: {:?}\n", self.calls(name, node)));
-            assert!(Instant::now() < deadline, "{what}:\n{}{}", all().collect::<String>(), self.lab.diagnostics());
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let all =
+            || self.expected.iter().map(|(name, node, _)| format!("{name} {node}: {:?}\n", self.calls(name, node)));
+        let has_happened = holds_within(WINE_START_TIMEOUT, is_done);
+        assert!(has_happened, "{what}:\n{}{}", all().collect::<String>(), self.lab.diagnostics());
     }
 }

@@ -1,13 +1,14 @@
 //! Windows resource DLLs, unmodified, in a live cluster under Wine.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use cluster_api::codes::win32::ERROR_MOD_NOT_FOUND;
 use cluster_view::url::encode_segment;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use test_requirements::requires;
+use test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -16,6 +17,8 @@ use wolfden_tests::rest_client::RestResponse;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT, windows_path};
 
+use super::wait_until;
+
 /// A library that misbehaves on request, and one that behaves.
 const MISBEHAVE: &str = "examples/misbehave/misbehave.c";
 const COUNTER: &str = "examples/c/counter.c";
@@ -23,11 +26,9 @@ const COUNTER: &str = "examples/c/counter.c";
 /// Waits until a resource's DLL is open. The first one on a node has to start Wine.
 fn wait_until_open(lab: &Lab, resource: &str) {
     let path = format!("/resources/{}", encode_segment(resource));
-    let started_at = Instant::now();
-    while lab.request("GET", &format!("{path}/parameters"), Value::Null).status != 200 {
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "the first DLL is not open{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    wait_until(lab, "the first DLL is not open", || {
+        lab.request("GET", &format!("{path}/parameters"), Value::Null).status == 200
+    });
 }
 
 /// The process that hosts a resource.
@@ -135,11 +136,9 @@ fn misbehaving_dlls_are_isolated_and_logged() {
         groups::create_resource(&lab, "Wrong", fault, "Misbehave", json!({}));
         let path = format!("/resources/{fault}");
         wait_until_open(&lab, fault);
-        let started_at = Instant::now();
-        while !lab.request("PATCH", &format!("{path}/parameters"), json!({ "Misbehaviour": fault })).is_accepted() {
-            assert!(started_at.elapsed() < WINE_START_TIMEOUT, "{fault} accepts no property{}", lab.diagnostics());
-            std::thread::sleep(Duration::from_millis(100));
-        }
+        wait_until(&lab, &format!("{fault} accepts no property"), || {
+            lab.request("PATCH", &format!("{path}/parameters"), json!({ "Misbehaviour": fault })).is_accepted()
+        });
         // Moving it to a separate monitor reopens it, so that it reads the property.
         groups::set_properties(
             &lab,
@@ -152,23 +151,14 @@ fn misbehaving_dlls_are_isolated_and_logged() {
             lab.wait_until(&path, |current| current["State"] == "Online");
             lab.request_ok("POST", &format!("{path}/offline"), json!({}));
         }
-        let started_at = Instant::now();
-        let new_log = loop {
-            let new_log = lab.logs(&["n1"]);
-            let new_log = new_log.get(before.min(new_log.len())..).unwrap_or_default().to_owned();
+        let mut new_log = String::new();
+        let is_logged = holds_within(WINE_START_TIMEOUT, || {
+            new_log = lab.logs(&["n1"]).get(before..).unwrap_or_default().to_owned();
             // The entry point is named when the service has seen the end of the monitor.
-            if new_log.contains(expected_log)
+            new_log.contains(expected_log)
                 && (!expected_log.starts_with("damaged heap") || new_log.contains("in Offline of"))
-            {
-                break new_log;
-            }
-            assert!(
-                started_at.elapsed() < WINE_START_TIMEOUT,
-                "{fault}: the log lacks {expected_log:?}: {new_log}{}",
-                lab.diagnostics()
-            );
-            std::thread::sleep(Duration::from_millis(100));
-        };
+        });
+        assert!(is_logged, "{fault}: the log lacks {expected_log:?}: {new_log}{}", lab.diagnostics());
         assert!(
             new_log.contains("misbehave.dll") || new_log.contains(fault),
             "{fault}: the DLL is not named: {new_log}"
@@ -205,13 +195,10 @@ fn resource_recovers_after_wineserver_is_killed() {
             && steps["MonitorProcessId"].as_i64().is_some_and(|current| current != i64::from(before))
     });
     // A monitor may have come back under the old wineserver, and again under the new one.
-    let started_at = Instant::now();
-    while wineserver_pid(&test_dir, "n1").is_none_or(|current| current == server)
-        || lab.get("/resources/Steps")["State"] != "Online"
-    {
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "no other wineserver{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    wait_until(&lab, "no other wineserver", || {
+        wineserver_pid(&test_dir, "n1").is_some_and(|current| current != server)
+            && lab.get("/resources/Steps")["State"] == "Online"
+    });
     lab.shutdown();
     assert!(!Path::new(&format!("/proc/{server}/fd")).exists());
 }
@@ -264,11 +251,7 @@ fn windows_application_writes_to_disk_drive_letter() {
     let drive = test_dir.lab_dir().join("n1/wine/dosdevices/q:");
     let disk = std::fs::read_link(&drive).expect("a drive");
     assert_eq!(std::fs::read_to_string(disk.join("greeting.txt")).ok().as_deref(), Some("on Q"));
-    let started_at = Instant::now();
-    while !lab.logs(&["n1"]).contains("scribe is here") {
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "the Windows program logged nothing{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    wait_until(&lab, "the Windows program logged nothing", || lab.logs(&["n1"]).contains("scribe is here"));
     assert_eq!(std::fs::read_to_string(disk.join("scribe.txt")).ok().as_deref(), Some("written by DRIVES"));
     lab.post_and_wait("/groups/Drives/offline", json!({}));
     assert!(std::fs::symlink_metadata(&drive).is_err(), "a disk that is offline is no drive");
@@ -343,12 +326,8 @@ fn without_wine_dlls_fail_and_native_resources_work() {
     lab.request_ok("POST", "/groups/Mixed/online", json!({}));
     lab.wait_for_state("/resources/Address", "Online");
     lab.wait_until("/resources/Greeting", |view| view["State"] != "Online" && view["State"] != "OnlinePending");
-    let started_at = Instant::now();
     let reason = "WOLFDEN_WINE names /no/such/wine, which is not a file";
-    while !lab.logs(&["n1"]).contains(reason) {
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "the reason is not logged{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    wait_until(&lab, "the reason is not logged", || lab.logs(&["n1"]).contains(reason));
     let details = lab.get("/resources/Greeting");
     assert!(details["LastError"].to_string().contains(reason), "{details}");
     // A resource with parameters is refused with the reason.

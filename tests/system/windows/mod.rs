@@ -12,8 +12,8 @@ mod services;
 
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
 
+use test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::test_dir::TestDir;
@@ -30,9 +30,5 @@ fn run_in_wine(test_dir: &TestDir, node: &str, program: &Path, arguments: &[&str
 }
 
 fn wait_until(lab: &Lab, description: &str, condition: impl Fn() -> bool) {
-    let started_at = Instant::now();
-    while !condition() {
-        assert!(started_at.elapsed() < WINE_START_TIMEOUT, "{description}{}", lab.diagnostics());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    assert!(holds_within(WINE_START_TIMEOUT, condition), "{description}{}", lab.diagnostics());
 }

@@ -2,11 +2,12 @@
 //! events, and leaks.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use cluster_api::call::{Cause, EntryPoint, Status};
 use resmon::protocol::{FromMonitor, LogComponent};
 use test_requirements::requires;
+use test_wait::holds_within;
 use wolfden_tests::standalone_monitor::{Monitor, WineEnvironment};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, report_metric, windows};
@@ -100,17 +101,9 @@ fn signalled_kernel_event_triggers_health_check() {
         }
     }
     let is_at_baseline = || resource_usage(pid).1 <= before.0 + 4 && thread_count(pid) <= before.1 + 2;
-    let started_at = Instant::now();
-    while !is_at_baseline() {
-        // The last watcher may still be ending.
-        assert!(
-            started_at.elapsed() < Duration::from_secs(20),
-            "{before:?} grew to {} and {}",
-            resource_usage(pid).1,
-            thread_count(pid)
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    // The last watcher may still be ending.
+    let has_shrunk = holds_within(Duration::from_secs(20), is_at_baseline);
+    assert!(has_shrunk, "{before:?} grew to {} and {}", resource_usage(pid).1, thread_count(pid));
     monitor.shutdown();
 }
 

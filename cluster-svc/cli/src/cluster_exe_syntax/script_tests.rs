@@ -2,6 +2,7 @@
 
 use clap::Parser;
 use expect_test::expect_file;
+use test_wait::holds_within_async;
 
 use super::example_lines::{Compatibility, LINES, LegacyLine};
 use crate::args::Cluster;
@@ -110,9 +111,9 @@ fn status_watch_redraws_on_every_change() {
         let frame_count = || String::from_utf8_lossy(&captured.0.borrow()).matches("Cluster TEST").count();
         let actions = async {
             let wait_for_frames = async |count| {
-                while frame_count() < count {
-                    tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-                }
+                let is_drawn =
+                    holds_within_async(std::time::Duration::from_secs(60), async || frame_count() >= count).await;
+                assert!(is_drawn, "frame {count} was not drawn");
             };
             wait_for_frames(1).await;
             server.send_json("POST", "/groups/Web/online", serde_json::Value::Null).await;

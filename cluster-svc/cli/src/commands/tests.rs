@@ -7,6 +7,7 @@ use std::rc::Rc;
 use clap::Parser;
 use cluster_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
 use expect_test::{Expect, expect};
+use test_wait::holds_within;
 
 use crate::args::Cluster;
 use crate::error::{error_text, exit_code};
@@ -507,9 +508,10 @@ fn wait_also_waits_until_a_pending_resource_accepts_the_change() {
     let transcript = std::thread::scope(|scope| {
         let command = scope.spawn(|| run_lines(&fake, &[&["resource", "offline", "Web IP", "--wait"]]));
         // A second attempt shows that the first one was refused.
-        while fake.submitted().len() < submitted_before + 2 && !command.is_finished() {
-            std::thread::sleep(std::time::Duration::from_millis(10));
-        }
+        let has_retried = holds_within(std::time::Duration::from_secs(60), || {
+            fake.submitted().len() >= submitted_before + 2 || command.is_finished()
+        });
+        assert!(has_retried, "the command made no second attempt");
         fake.set_completes_calls(true);
         command.join().expect("the command does not panic")
     });

@@ -4,12 +4,13 @@
 #![allow(dead_code, unreachable_pub)] // each test program uses its own part of this
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use clusres::environment::{self, NodeEnvironment};
 use resapi::testing::{self, Resource};
 use resapi::{ResourceType, Value};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
+use test_wait::holds_within;
 
 /// Time limit of every wait.
 pub const TIMEOUT: Duration = Duration::from_secs(20);
@@ -114,11 +115,7 @@ pub fn list(items: &[&str]) -> Value {
 /// Polls until `condition` holds, and panics with `description` on timeout.
 #[track_caller]
 pub fn eventually(description: &str, condition: impl Fn() -> bool) {
-    let started = Instant::now();
-    while !condition() {
-        assert!(started.elapsed() < TIMEOUT, "did not happen: {description}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    assert!(holds_within(TIMEOUT, condition), "did not happen: {description}");
 }
 
 pub fn read_pid(path: &Path) -> Option<Pid> {
@@ -148,4 +145,14 @@ pub fn assert_logged(resource: &Resource, fragments: &[&str]) {
     for fragment in fragments {
         eventually(&format!("`{fragment}` in the log:\n{}", log_text(resource)), || resource.has_logged(fragment));
     }
+}
+
+/// Terminates a resource, and asserts that its pending Online or Offline was interrupted instead of being waited for.
+pub fn assert_terminate_aborts(resource: &Resource) {
+    // Left alone, the quickest of these calls would give up after 10 s.
+    let limit = Duration::from_secs(9);
+    std::thread::scope(|scope| {
+        let terminate = scope.spawn(|| resource.terminate());
+        assert!(holds_within(limit, || terminate.is_finished()), "Terminate hangs: {}", log_text(resource));
+    });
 }

@@ -194,10 +194,6 @@ mod tests {
         let admission = Admission::new(Limits { connections: 1, timeout: Duration::from_millis(100) });
         accept(&listener, &admission, "test", |connection| while read_byte(&connection).is_some() {})
             .expect("accepted");
-        let started = std::time::Instant::now();
-        while client.write_all(b"x").is_ok() {
-            assert!(started.elapsed() < TIMEOUT, "the connection stays open");
-            thread::yield_now();
-        }
+        assert!(test_wait::holds_within(TIMEOUT, || client.write_all(b"x").is_err()), "the connection stays open");
     }
 }

@@ -285,10 +285,6 @@ mod tests {
 
         let standby = std::sync::Arc::clone(&clock);
         thread::spawn(move || run_standby_keeper(&standby));
-        let has_resumed = (0..1_000).any(|_| {
-            thread::sleep(Pace::Busy.interval());
-            clock.now_ms() > dropped_at + 5 * LEAD_MS
-        });
-        assert!(has_resumed);
+        assert!(test_wait::holds_within(Duration::from_secs(25), || clock.now_ms() > dropped_at + 5 * LEAD_MS));
     }
 }
