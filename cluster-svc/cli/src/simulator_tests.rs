@@ -34,8 +34,9 @@ fn arguments_are_parsed() {
         Ok(Command::Scenario(Scenario::Run(Run { files, junit, html, update, log, real, keep })))
     };
     let run = |files: &[&str], junit, html, update| run_with_flags(files, junit, html, update, false, false);
-    let sim =
-        |seed, runs, trace| Ok(Command::Sim(Sim { seed, runs, kind: Kind::Any, trace, shrink: false, speed: false }));
+    let sim = |seed, runs, trace| {
+        Ok(Command::Sim(Sim { seed, runs, kind: Kind::Any, trace, check_history: false, shrink: false, speed: false }))
+    };
     for (line, expected) in [
         (&["scenario", "run", "a", "b"][..], run(&["a", "b"], None, None, false)),
         (&["scenario", "run", "a", "--junit", "x", "--html", "h", "--update"], run(&["a"], Some("x"), Some("h"), true)),
@@ -277,6 +278,13 @@ fn experiments_print_tables_and_json() {
     assert_eq!((code, text.as_str()), (0, "seed 5 violates no invariant, so there is nothing to shrink\n"));
     let error = sim_command(&["--shrink"]).expect_err("--shrink needs a seed");
     assert!(error.to_string().contains("--seed SEED --shrink"), "{error}");
+}
+
+#[test]
+fn checking_the_history_does_not_change_a_storm() {
+    let (code, checked, _) = sim_command(&["--seed", "5", "--trace", "--check-history"]).expect("the command runs");
+    assert_eq!(code, 0, "{checked}");
+    assert_eq!(checked, sim_command(&["--seed", "5", "--trace"]).expect("the command runs").1);
 }
 
 #[test]

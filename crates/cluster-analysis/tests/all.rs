@@ -6,6 +6,7 @@ mod downtime;
 mod fault_sweep;
 mod forecasts;
 mod heartbeat_study;
+mod history;
 mod large_clusters;
 mod reports;
 mod studies;

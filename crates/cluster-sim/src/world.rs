@@ -191,8 +191,8 @@ pub type Observer = Box<dyn FnMut(&World, ObservationPoint)>;
 pub enum ObservationPoint {
     /// The clock is about to move.
     EndOfInstant,
-    /// A service is about to be thawed, or to end. That may be in the middle of a step.
-    ChangeOfService,
+    /// An engine has taken a step, or a service is about to be thawed or to end. More may happen at the same time.
+    Step,
 }
 
 /// The id with this number.

@@ -6,7 +6,6 @@ mod conformance;
 mod failover_times;
 mod faults;
 mod health_checks;
-mod history;
 mod log_overwrite_and_compaction;
 mod quorum;
 mod rejoin;

@@ -82,6 +82,9 @@ pub struct Sim {
     /// Print a full trace
     #[arg(long, conflicts_with_all = ["shrink", "speed"])]
     pub trace: bool,
+    /// Also check that the timeline, headlines and incidents describe what really happened
+    #[arg(long, conflicts_with_all = ["shrink", "speed"])]
+    pub check_history: bool,
     /// If a storm violates an invariant, print a minimal scenario that reproduces the violation
     #[arg(long, conflicts_with = "speed")]
     pub shrink: bool,

@@ -11,6 +11,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::Result;
+use cluster_analysis::history_check;
 use cluster_analysis::report::storms;
 use cluster_sim::Sabotage;
 use cluster_sim::storm::{self, Settings};
@@ -47,7 +48,12 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write, err: &mut d
             bar.suspend(|| write_text(out, &storms::settings_text(&settings)))?;
         }
         let before = cpu_time();
-        let (outcome, trace) = storm::run(settings, Sabotage::default(), options.trace);
+        let (outcome, trace) = if options.check_history {
+            let (run, _) = history_check::run_storm(settings, options.trace);
+            (run.outcome, run.trace)
+        } else {
+            storm::run(settings, Sabotage::default(), options.trace)
+        };
         if outcome.violation.is_none() {
             cpu_spent += cpu_time().saturating_sub(before);
             node_ms = node_ms.saturating_add(storms::node_ms(&outcome));

@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 use cluster_sim::storm::{Outcome, Settings};
 use serde_json::{Value, json};
 
+use crate::history_check;
+
 /// Width of the names of settings.
 const NAME_COLUMNS: usize = 22;
 
@@ -29,7 +31,7 @@ pub fn outcome_text(outcome: &Outcome) -> String {
             "FAILED     seed {seed}: the invariant {} was violated\n    {}\n    {counts}\n    replay: {} --trace\n",
             violation.invariant,
             violation.message,
-            outcome.replay_command()
+            replay_command(outcome)
         ),
     }
 }
@@ -45,7 +47,7 @@ pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
         "settings": settings,
         "verdict": if violation.is_none() { "passed" } else { "failed" },
         "broken": violation.as_ref().map(|b| json!({ "invariant": b.invariant, "what": b.message })),
-        "replay": outcome.replay_command(),
+        "replay": replay_command(outcome),
         "acknowledged": acknowledged,
         "steps": steps,
         "digest": format!("{digest:016x}"),
@@ -66,5 +68,13 @@ pub fn node_ms(outcome: &Outcome) -> u64 {
             outcome.settings.duration_ms.saturating_add(outcome.settled_after_ms).saturating_mul(outcome.settings.nodes)
         }
         Some(_) => 0,
+    }
+}
+
+fn replay_command(outcome: &Outcome) -> String {
+    let command = outcome.replay_command();
+    match &outcome.violation {
+        Some(violation) if violation.invariant == history_check::INVARIANT => format!("{command} --check-history"),
+        Some(_) | None => command,
     }
 }

@@ -128,12 +128,11 @@ pub fn build_cluster(settings: &Settings, replicas: Replicas) -> Result<World, V
 }
 
 /// Runs a storm, and returns its world too. `prepare` gets that when the cluster is built, before the first fault.
-pub fn run_observed(settings: Settings, prepare: impl FnOnce(&mut World)) -> (Outcome, World) {
-    let mut storm = Storm::new(&settings, Sabotage::default(), Replicas::Independent, false);
+pub fn run_observed(settings: Settings, trace: bool, prepare: impl FnOnce(&mut World)) -> (Run, World) {
+    let mut storm = Storm::new(&settings, Sabotage::default(), Replicas::Independent, trace);
     storm.build(&settings);
     prepare(&mut storm.world);
-    let (run, world) = play(storm, settings, None);
-    (run.outcome, world)
+    play(storm, settings, None)
 }
 
 /// Runs a storm with these actions or, with `None`, actions generated from its seed.

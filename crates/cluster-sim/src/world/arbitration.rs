@@ -379,7 +379,8 @@ impl World {
     /// Removes what a monitor hosted. Its reservations stay on the device, but are no longer defended.
     pub(super) fn on_monitor_exit(&mut self, node: NodeId, monitor: MonitorKey) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let lost = machine.instances.iter().filter(|(_, i)| i.monitor == monitor && i.is_running).map(|(id, _)| *id);
+        let hosted = machine.instances.iter().filter(|(_, instance)| instance.monitor == monitor);
+        let lost = hosted.filter(|(_, instance)| instance.is_running || instance.is_falsely_online).map(|(id, _)| *id);
         machine.unreported_losses.extend(lost);
         machine.instances.retain(|_, instance| instance.monitor != monitor);
         machine.reservations.retain(|_, reservation| reservation.monitor != monitor);

@@ -61,6 +61,7 @@ impl World {
                 break;
             }
         }
+        self.notify_observer(ObservationPoint::Step);
         self.run_watchdog(id);
         let Some(machine) = self.machines.get(&id) else { return };
         let Some(engine) = &machine.engine else { return };
@@ -163,7 +164,7 @@ impl World {
                 if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
                     self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
                 }
-                self.notify_observer(ObservationPoint::ChangeOfService);
+                self.notify_observer(ObservationPoint::Step);
                 self.running_version += 1;
                 if let Some(machine) = self.machines.get_mut(&id) {
                     machine.end_service();

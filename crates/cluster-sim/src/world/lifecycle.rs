@@ -145,7 +145,7 @@ impl World {
 
     /// Like [`World::kill_service`]; `end` is what the history says of it.
     pub(super) fn end_abruptly(&mut self, id: NodeId, end: Process) {
-        self.notify_observer(ObservationPoint::ChangeOfService);
+        self.notify_observer(ObservationPoint::Step);
         let linger = self.rng.between(0, 50);
         let now = self.now;
         let rolls_back = self.sabotage.store_rolls_back;
@@ -192,7 +192,7 @@ impl World {
 
     /// Resumes a frozen service or machine, like SIGCONT.
     pub fn thaw(&mut self, id: NodeId) {
-        self.notify_observer(ObservationPoint::ChangeOfService);
+        self.notify_observer(ObservationPoint::Step);
         let now = self.now;
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.frozen) else { return };
         machine.frozen = false;
@@ -279,7 +279,7 @@ impl World {
     /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The service ends, the store
     /// is discarded, and the node joins with an empty one.
     pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
-        self.notify_observer(ObservationPoint::ChangeOfService);
+        self.notify_observer(ObservationPoint::Step);
         self.rejoin_count += 1;
         let attempt = self.rejoin_count;
         let Some(machine) = self.machines.get_mut(&id) else { return };

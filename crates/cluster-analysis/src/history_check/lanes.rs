@@ -4,7 +4,7 @@ use cluster_view::history::{
     History, NodeStatus, Outage, QuorumSpan, QuorumStatus, RoleLane, RoleSpan, RoleStatus, WITNESS, WitnessStatus,
 };
 
-use super::truth::{GroundTruth, LAG_MS, Moment, Node, Role, Service, Verdict, require};
+use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
 
 /// The span that holds at a time.
 macro_rules! span_at {
@@ -69,8 +69,12 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
         require(is_true, || format!("witness lane: {witness:?}; really {:?}", moment.nodes))
     })?;
     let cut = span_at!(history.cuts, at).filter(|span| at < span.to || span.to == history.to);
+    // A span that reaches the end of the history may continue, or may have just ended.
+    let may_have_ended = cut.is_some_and(|span| span.to == at);
     truth.check_at(at, |moment| {
-        require(cut.is_none() == moment.cuts.is_empty(), || format!("cuts: {cut:?}; really {:?}", moment.cuts))
+        require(may_have_ended || cut.is_none() == moment.cuts.is_empty(), || {
+            format!("cuts: {cut:?}; really {:?}", moment.cuts)
+        })
     })
 }
 
@@ -151,11 +155,11 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
 pub(super) fn check_outage(lane: &RoleLane, outage: &Outage, truth: &GroundTruth) -> Verdict {
     let serves = |node: &String, from, to| {
         truth
-            .during(from, to)
+            .known_during(from, to)
             .iter()
             .any(|moment| moment.role_by_id(&lane.id).is_some_and(|role| role.serves_on.contains(node)))
     };
-    let has_begun = serves(&outage.from_node, outage.from - LAG_MS, outage.from);
+    let has_begun = serves(&outage.from_node, outage.from, outage.from);
     let has_ended = outage.to.zip(outage.to_node.as_ref()).is_none_or(|(to, node)| serves(node, to, to));
     require(has_begun && has_ended, || format!("outage of {}: it did not serve at the ends of {outage:?}", lane.name))
 }

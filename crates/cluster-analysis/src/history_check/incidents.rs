@@ -4,7 +4,7 @@ use cluster_view::history::{History, Incident, IncidentKind, IncidentStep, Quoru
 
 use super::headlines::has_been_offline;
 use super::subjects::{Subject, sentences};
-use super::truth::{GroundTruth, LAG_MS, Moment, Node, Role, Service, Verdict, require};
+use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
 
 /// Faults of one kind are told in one step if they lie this close together.
 const SAME_STEP_MS: u64 = 200;
@@ -113,14 +113,14 @@ fn has_died(before: &Node, after: &Node) -> bool {
 }
 
 fn changed_nodes(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Node, &Node) -> bool) -> Vec<&String> {
-    let pairs = truth.during(from - LAG_MS, to).windows(2);
+    let pairs = truth.known_during(from, to).windows(2);
     let nodes = pairs.flat_map(|pair| pair[0].nodes.iter().filter_map(|node| Some((node, pair[1].node(&node.name)?))));
     nodes.filter(|(before, after)| is_meant(before, after)).map(|(node, _)| &node.name).collect()
 }
 
 /// Roles may be renamed, so all names that they had count.
 fn roles_where(truth: &GroundTruth, from: u64, to: u64, is_meant: impl Fn(&Role) -> bool) -> Vec<&String> {
-    let roles = truth.during(from - LAG_MS, to).iter().flat_map(|moment| &moment.roles);
+    let roles = truth.known_during(from, to).iter().flat_map(|moment| &moment.roles);
     roles.filter(|role| is_meant(role)).map(|role| &role.name).collect()
 }
 
@@ -167,7 +167,7 @@ impl StepCheck<'_> {
         let (truth, at) = (self.truth, self.step.at);
         let has = |words: &[&str]| words.iter().any(|word| sentence.contains(word));
         let has_more_cuts = |a: &Moment, b: &Moment| b.cuts.difference(&a.cuts).next().is_some();
-        let now = || truth.during(at - LAG_MS + 1, at).iter();
+        let now = || truth.known_during(at, at).iter();
         Some(match sentence {
             "Quorum was lost" => truth.during(at, self.end).iter().any(|moment| !moment.has_quorum()),
             "Quorum was regained" => now().any(|moment| moment.nodes.iter().any(|node| node.has_lease_or_grace)),
@@ -198,16 +198,14 @@ impl StepCheck<'_> {
             Some(Subject::before(sentence, predicates)?.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, is_meant)))
         };
         let that_were = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<&String> {
-            let nodes = truth.during(at - LAG_MS + 1, self.end).iter().flat_map(|moment| &moment.nodes);
+            let nodes = truth.known_during(at, self.end).iter().flat_map(|moment| &moment.nodes);
             nodes.filter(|node| is_meant(node)).map(|node| &node.name).collect()
         };
         let became = |predicates: &[&str], is_meant: &dyn Fn(&Node) -> bool| {
             Some(Subject::before(sentence, predicates)?.is_among(that_were(is_meant)))
         };
         let is_removed = |node: &Node| node.member.is_some_and(|member| !member.is_up);
-        // A node can be removed and rejoin within one millisecond.
-        let was_removed = |a: &Node, b: &Node| a.member.zip(b.member).is_some_and(|(a, b)| a.down_at < b.down_at);
-        let removed = || that_were(&is_removed).into_iter().chain(changed_nodes(truth, at, self.end, was_removed));
+        let removed = || that_were(&is_removed);
         if let Some(rest) = sentence.strip_prefix("The Cluster service on ") {
             if let Some((subject, _)) = Subject::around(rest, &["shut itself down:"]) {
                 let stops = |a: &Node, b: &Node| b.is_leaving && !a.is_leaving || has_ended(a, b);
@@ -324,7 +322,7 @@ impl StepCheck<'_> {
                 let mut names = moment.roles.iter().filter(|role| is_there(role)).map(|role| &role.name);
                 if roles == "no roles" { names.next().is_none() } else { Subject(roles).is(names) }
             };
-            self.truth.during(at - LAG_MS, at).iter().any(are_all)
+            self.truth.known_during(at, at).iter().any(are_all)
                 || !is_one_node && Subject(roles).is_among(roles_where(self.truth, at, at + SAME_STEP_MS, is_there))
         })
     }

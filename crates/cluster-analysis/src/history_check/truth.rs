@@ -11,15 +11,9 @@ use cluster_engine::{Engine, Lineage, MembershipPhase};
 use cluster_sim::World;
 use cluster_sim::machine::{Instance, Machine};
 
-/// A node learns this much later that a monitor has ended, or that its lease has.
-pub(super) const LAG_MS: u64 = 2;
-
-/// A thawed node learns this much later of what happened while it was frozen.
-const THAW_LAG_MS: u64 = 20;
-
-/// The world at the end of each millisecond in which it changed.
+/// The world after each simulator step that changed it.
 #[derive(Default)]
-pub(super) struct GroundTruth {
+pub struct GroundTruth {
     pub(super) moments: Vec<Moment>,
     /// The newest state of each lineage.
     states: BTreeMap<Lineage, Arc<ClusterState>>,
@@ -61,7 +55,8 @@ pub(super) struct Node {
     pub(super) has_lease_or_grace: bool,
     /// It knows that it is a member, and the others have not removed it since.
     pub(super) has_joined: bool,
-    thawed_at: u64,
+    /// A monitor has exited or stopped its resources, and the running service will learn of that in a later step.
+    awaits_news: bool,
     pub(super) hosts_witness: bool,
     pub(super) is_of_newest_lineage: bool,
     /// What the cluster has agreed about it; `None`: it is evicted.
@@ -71,8 +66,6 @@ pub(super) struct Node {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Member {
     pub(super) is_up: bool,
-    /// The log index of its last removal.
-    pub(super) down_at: u64,
     pub(super) is_paused: bool,
     pub(super) is_quarantined: bool,
     pub(super) has_vote: bool,
@@ -107,7 +100,7 @@ pub(super) struct Resource {
 }
 
 impl GroundTruth {
-    /// Looks at the world. A later look in the same millisecond replaces this one, unless it is the first of all.
+    /// Adds a moment if the world has changed.
     pub(super) fn observe(&mut self, world: &World) {
         let fingerprint = fingerprint(world);
         if std::mem::replace(&mut self.fingerprint, fingerprint) == self.fingerprint {
@@ -136,9 +129,7 @@ impl GroundTruth {
             force_count: world.force_count,
         };
         if last != Some(&moment) {
-            let moment = Moment { at: world.now.0, ..moment };
-            self.moments.extend(last.and_then(|last| stopping_after_thaw(last, &moment)));
-            self.moments.push(moment);
+            self.moments.push(Moment { at: world.now.0, ..moment });
         }
     }
 
@@ -161,30 +152,25 @@ impl GroundTruth {
         &self.moments[first..self.moments.partition_point(|moment| moment.at <= to).max(first + 1)]
     }
 
-    /// Checks what is said about a time. It may lag by [`LAG_MS`].
+    /// The moments that the nodes may have taken for the present at some time from `from` to `to`.
+    pub(super) fn known_during(&self, from: u64, to: u64) -> &[Moment] {
+        let before = self.moments.partition_point(|moment| moment.at < from);
+        let first = self.moments[..before].iter().rposition(Moment::is_known).unwrap_or(0);
+        &self.moments[first..self.moments.partition_point(|moment| moment.at <= to).max(first + 1)]
+    }
+
+    /// Checks what is said about a millisecond against its last step. While news is on its way to a node, the statement
+    /// may instead describe any step since the last one that all nodes knew.
     pub(super) fn check_at(&self, at: u64, check: impl Fn(&Moment) -> Verdict) -> Verdict {
-        let mut verdicts = self.during(at - LAG_MS + 1, at).iter().rev().map(check);
+        let mut verdicts = self.known_during(at + 1, at).iter().rev().map(check);
         let newest = verdicts.next().expect("there is a moment");
         newest.or_else(|error| verdicts.find(Result::is_ok).unwrap_or(Err(error)))
     }
 
     /// Whether a change from one moment to the next, at a time from `from` to `to`, satisfies `is_meant`.
     pub(super) fn has_change(&self, from: u64, to: u64, is_meant: impl Fn(&Moment, &Moment) -> bool) -> bool {
-        self.during(from - LAG_MS, to).windows(2).any(|pair| is_meant(&pair[0], &pair[1]))
+        self.known_during(from, to).windows(2).any(|pair| is_meant(&pair[0], &pair[1]))
     }
-}
-
-/// The moment between two observations, if roles on a node that has just been thawed have stopped within one instant.
-fn stopping_after_thaw(before: &Moment, after: &Moment) -> Option<Moment> {
-    let thawed = &after.nodes.iter().find(|node| node.thawed_at == after.at)?.name;
-    let mut between = after.clone();
-    for role in &mut between.roles {
-        let was_up = before.role_by_id(&role.id).is_some_and(|earlier| earlier.up_on.contains(thawed));
-        if was_up && !role.up_on.contains(thawed) {
-            role.up_on.push(thawed.clone());
-        }
-    }
-    (between != *after).then_some(between)
 }
 
 /// What is false, if anything is.
@@ -195,6 +181,10 @@ pub(super) fn require(is_true: bool, otherwise: impl FnOnce() -> String) -> Verd
 }
 
 impl Moment {
+    fn is_known(&self) -> bool {
+        !self.nodes.iter().any(|node| node.awaits_news)
+    }
+
     pub(super) fn node(&self, name: &str) -> Option<&Node> {
         self.nodes.iter().find(|node| node.name == name)
     }
@@ -210,7 +200,7 @@ impl Moment {
 
     /// Whether a role runs on a node, or that node may have called Online in a monitor of whose end it has not learned yet.
     pub(super) fn is_starting(&self, role: &Role, node: &str) -> bool {
-        role.runs_on(node) || self.node(node).is_some_and(|node| self.at <= node.thawed_at + THAW_LAG_MS)
+        role.runs_on(node) || self.node(node).is_some_and(|node| node.awaits_news)
     }
 
     pub(super) fn has_quorum(&self) -> bool {
@@ -260,7 +250,8 @@ fn fingerprint(world: &World) -> Vec<u64> {
             machine.frozen,
             has_lease(world, machine),
             has_lease_or_grace(world, machine),
-            hosts_witness(world, machine),
+            hosts_witness(machine),
+            awaits_news(machine),
             engine.is_some_and(|engine| engine.is_leaving()),
         ];
         let flags = flags.into_iter().fold(0, |bits, flag| 2 * bits + u64::from(flag));
@@ -301,12 +292,16 @@ fn has_lease_or_grace(world: &World, machine: &Machine) -> bool {
     has_lease(world, machine) || machine.is_responsive() && is_in_grace
 }
 
+fn awaits_news(machine: &Machine) -> bool {
+    machine.is_responsive() && !machine.unreported_losses.is_empty()
+}
+
 /// It has taken the device, and has opened the store on it.
-fn hosts_witness(world: &World, machine: &Machine) -> bool {
+fn hosts_witness(machine: &Machine) -> bool {
     let is_open = machine.engine.as_ref().and_then(Engine::witness_host).is_some_and(|(host, _)| host == machine.id);
     let has_device = machine.hosted_witness.as_ref().is_some_and(|hosted| hosted.epoch.is_some());
-    // If the first access after a thaw fails, no earlier moment shows the host running, so `LAG_MS` would not apply.
-    machine.is_responsive() && is_open && (has_device || machine.thawed_at == world.now)
+    // A thawed host can lose the device in its very first step, before it learns what happened during the freeze.
+    machine.is_responsive() && is_open && (has_device || awaits_news(machine))
 }
 
 fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<Lineage>) -> Node {
@@ -327,12 +322,11 @@ fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<
         has_joined: as_it_knows
             .is_some_and(|node| node.state == NodeState::Up && node.incarnation == machine.incarnation)
             && !is_removed,
-        thawed_at: machine.thawed_at.0,
-        hosts_witness: hosts_witness(world, machine),
+        awaits_news: awaits_news(machine),
+        hosts_witness: hosts_witness(machine),
         is_of_newest_lineage: lineage == Some(machine.lineage),
         member: state.find_node(&machine.name).map(|node| Member {
             is_up: node.state == NodeState::Up,
-            down_at: node.down_at,
             is_paused: node.paused,
             is_quarantined: node.quarantined_until.is_some(),
             has_vote: state.quorum.voters.voters.contains(&node.voter),

@@ -124,7 +124,7 @@ fn reader_that_projects_todays_resources_into_the_past_is_caught() {
 fn reader_that_shortens_an_outage_is_caught() {
     assert_history_caught("outage", |history| {
         let outage = history.roles.iter_mut().flat_map(|lane| &mut lane.outages).next().expect("there is an outage");
-        outage.from += 10;
+        outage.from += 1;
     });
 }
 
@@ -151,12 +151,7 @@ fn reader_with_a_false_headline_is_caught() {
         ("Quorum is lost", "n1 has 3 of 3 votes; 2 are needed."),
     ] {
         assert_history_caught("headline", |history| {
-            // The check tolerates 1 ms at either end of a headline, so a shorter headline cannot be false.
-            let index = history
-                .headlines
-                .windows(2)
-                .position(|pair| pair[0].title.contains(true_words) && pair[1].from - pair[0].from > 2)
-                .or_else(|| history.headlines.iter().rposition(|headline| headline.title.contains(true_words)));
+            let index = history.headlines.iter().position(|headline| headline.title.contains(true_words));
             let index = index.unwrap_or_else(|| panic!("no headline says '{true_words}'"));
             history.headlines[index].title = false_title.to_owned();
         });
