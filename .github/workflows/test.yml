@@ -4,6 +4,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      arguments:
+        description: The arguments of test.sh
+        type: string
+        default: --full
 permissions:
   contents: read
 jobs:
@@ -18,7 +23,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       - uses: Swatinem/rust-cache@v2
-      - run: ./test.sh --full
+      - run: ./test.sh ${{ inputs.arguments || '--full' }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -38,8 +38,7 @@ fn main() -> ExitCode {
     if names.peek().is_some() && !names.any(|name| "crash_recovery".contains(&name)) {
         return ExitCode::SUCCESS;
     }
-    let configured_seed = std::env::var(SEED_VARIABLE).ok().and_then(|seed| seed.parse().ok());
-    let seed = configured_seed.unwrap_or_else(|| getrandom::u64().expect("random numbers"));
+    let seed: u64 = std::env::var(SEED_VARIABLE).ok().and_then(|seed| seed.parse().ok()).unwrap_or(0);
     println!("crash_recovery: {ROUNDS} rounds with {SEED_VARIABLE}={seed}");
     let folder = tempfile::tempdir().expect("temp dir");
     let mut expected = Hive::new();

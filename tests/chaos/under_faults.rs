@@ -5,10 +5,10 @@
 //! | `WOLFDEN_CHAOS_SECONDS` | the duration of each run | 45 |
 //! | `WOLFDEN_CHAOS_MODELS` | which clusters: `3`, `5` (nodes), `disk`, `share` (two nodes and a witness) | `3` |
 //! | `WOLFDEN_CHAOS_FAULTS` | which faults, by the names in the report | all |
-//! | `WOLFDEN_CHAOS_SEED` | repeats the choices of a run; how things interleave is never the same | the time |
+//! | `WOLFDEN_CHAOS_SEED` | repeats the choices of a run; how things interleave is never the same | 0 |
 
 use std::fmt::Write as _;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use cluster_sim::rng::Rng;
@@ -109,8 +109,7 @@ fn enabled_faults() -> Vec<Fault> {
 #[test]
 fn history_is_linearizable_and_resources_exclusive_under_faults() {
     let seconds = env_number("WOLFDEN_CHAOS_SECONDS").unwrap_or(DEFAULT_SECONDS);
-    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(1, |since| since.as_secs());
-    let seed = env_number("WOLFDEN_CHAOS_SEED").unwrap_or(now);
+    let seed = env_number("WOLFDEN_CHAOS_SEED").unwrap_or(0);
     let models = env_var("WOLFDEN_CHAOS_MODELS").unwrap_or_else(|| "3".into());
     for name in models.split([' ', ',']).filter(|name| !name.is_empty()) {
         let repro_env =

@@ -2,7 +2,7 @@
 //! line counts the tests of all of them.
 
 use std::process::{Child, Command, Stdio};
-use std::time::Instant;
+use std::time::{Instant, UNIX_EPOCH};
 
 use anyhow::{Result, bail, ensure};
 use clap::ValueEnum;
@@ -107,6 +107,9 @@ const LONG_ENVIRONMENT: [(&str, &str); 11] = [
     ("WOLFDEN_LAB_NODES", "64"),
     ("WOLFDEN_FORECAST_LABS", "all"),
 ];
+/// The variables that choose seeds. They have fixed defaults, and `--long` sets them all to a new number.
+const SEED_VARIABLES: [&str; 4] =
+    ["WOLFDEN_FIRST_SEED", "WOLFDEN_CHAOS_SEED", "CLUSREG_KILL_SEED", "PROPTEST_RNG_SEED"];
 const MIN_TEST_THREADS: usize = 4;
 
 /// Exits with 0 if nothing has failed.
@@ -196,8 +199,8 @@ impl Step {
             Step::Test => {
                 return match suite {
                     Suite::Default => test_crates(),
-                    Suite::Full => test_everything("ci", &FULL_ENVIRONMENT),
-                    Suite::Long => test_everything("long", &LONG_ENVIRONMENT),
+                    Suite::Full => test_everything("ci", &FULL_ENVIRONMENT, None),
+                    Suite::Long => test_everything("long", &LONG_ENVIRONMENT, Some(search_seed()?)),
                 };
             }
             Step::Book => match book::ensure_tools() {
@@ -309,7 +312,7 @@ fn test_crates() -> Result<Tally> {
 }
 
 /// Runs all tests with nextest, which gives each test its own process and can therefore run several labs at once.
-fn test_everything(profile: &str, environment: &[(&str, &str)]) -> Result<Tally> {
+fn test_everything(profile: &str, environment: &[(&str, &str)], seed: Option<String>) -> Result<Tally> {
     ensure_cargo_plugin("nextest", "0.9.143")?;
     web::install_packages(&root().join("tests/azurite"))?;
     build_tests()?;
@@ -319,6 +322,10 @@ fn test_everything(profile: &str, environment: &[(&str, &str)]) -> Result<Tally>
     let mut nextest = cargo(&format!("nextest run --locked --workspace --profile {profile}"));
     nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
     nextest.envs(environment.iter().copied().filter(|(name, _)| std::env::var_os(name).is_none()));
+    if let Some(seed) = seed {
+        println!("To repeat this search, run: WOLFDEN_FIRST_SEED={seed} ./test.sh --long test");
+        nextest.envs(SEED_VARIABLES.map(|name| (name, &seed)));
+    }
     let runner = root().join("tests/support/run-in-network-namespace.sh");
     if succeeds(Command::new(&runner).arg("true")) {
         nextest.env(format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_")), runner);
@@ -326,6 +333,14 @@ fn test_everything(profile: &str, environment: &[(&str, &str)]) -> Result<Tally>
         eprintln!("warning: network namespaces are not available, so the system tests run one at a time");
     }
     run_junit(&mut nextest, &root().join(format!("target/nextest/{profile}/junit.xml")))
+}
+
+/// The seed that the caller has chosen, or else the time in seconds.
+fn search_seed() -> Result<String> {
+    match std::env::var("WOLFDEN_FIRST_SEED") {
+        Ok(seed) => Ok(seed),
+        Err(_) => Ok(UNIX_EPOCH.elapsed()?.as_secs().to_string()),
+    }
 }
 
 fn build_tests() -> Result<()> {
