@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use cluster_api::Guid;
+use cluster_engine::Activity;
 
 use super::fold::HistoryState;
 use super::output::{History, ResourceLane};
-use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Version};
+use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Role, Version};
 
 /// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded for good, and a record that
 /// is older still counts as of then.
@@ -132,7 +133,7 @@ impl HistoryBuilder {
         for record in records {
             let mut at = record.at.saturating_add_signed(correction);
             if let Fact::LastHeard { node } = &record.fact {
-                at = self.halted_at(node, at, LAST_HEARTBEAT_MS).unwrap_or(at);
+                at = self.halted_at(node, at, LAST_HEARTBEAT_MS).unwrap_or_else(|| self.silent_from(node, at));
             }
             self.add(Record { at, ..record });
         }
@@ -160,6 +161,31 @@ impl HistoryBuilder {
         let is_halt = |record: &&Record| matches!(&record.fact, Fact::Process { node: name, state } if name == node && *state != Process::Running);
         let following = self.records.range((from, 0)..(from.saturating_add(within_ms), 0));
         following.map(|(_, record)| record).find(is_halt).map(|record| record.at)
+    }
+
+    /// When the silence of a node began, given the time of its last heartbeat. A resource that came online there
+    /// afterwards is a later sign of life, because only its owner can report that.
+    fn silent_from(&self, node: &str, last_heartbeat: u64) -> u64 {
+        let online_count =
+            |role: &Role| role.resources.iter().filter(|resource| resource.activity == Some(Activity::Online)).count();
+        let recent = self.roles_before((last_heartbeat.saturating_add(LAST_HEARTBEAT_MS), 0));
+        let recent = recent.take_while(|(position, _)| position.0 >= last_heartbeat);
+        for (position, role) in recent.filter(|(_, role)| role.owner.as_deref() == Some(node)) {
+            let previous = self.roles_before(position).find(|(_, earlier)| earlier.id == role.id);
+            if previous.is_some_and(|(_, earlier)| online_count(earlier) < online_count(role)) {
+                // Records with the same time are folded together, and the role would never count as online.
+                return position.0 + 1;
+            }
+        }
+        last_heartbeat
+    }
+
+    /// The recorded versions of all roles before a position, newest first.
+    fn roles_before(&self, end: Position) -> impl Iterator<Item = (Position, &Role)> {
+        self.records.range(..end).rev().filter_map(|(position, record)| match &record.fact {
+            Fact::Replicated { object: Replicated::Role(role), .. } => Some((*position, role)),
+            _others => None,
+        })
     }
 
     fn end_records(&mut self, node: &str, source: &mut Source) {

@@ -154,6 +154,35 @@ fn node_of_a_lab_that_hangs_by_itself_is_silent() {
 }
 
 #[test]
+fn silence_begins_after_a_role_that_started_since_the_last_heartbeat() {
+    let web_with = |index, activity| {
+        let Fact::Replicated { object: Replicated::Role(mut role), .. } = web() else { unreachable!("it is a role") };
+        role.resources[0].activity = Some(activity);
+        replicated(index, Replicated::Role(role))
+    };
+    // These are separate machines, and n1 dies before anybody has asked for its records.
+    let mut cluster = Lab(HistoryBuilder::default());
+    for node in ["n2", "n3"] {
+        let facts = vec![
+            (0, Fact::RecordsBegin { node: node.to_owned() }),
+            (0, report(node, MembershipPhase::Member, &[])),
+            (0, membership(1, MemberState::Up)),
+            (0, web_with(1, Activity::Starting)),
+            (4_900, web_with(2, Activity::Online)),
+            // An administrator's change is no sign of life from the owner.
+            (5_300, web_with(3, Activity::Online)),
+        ];
+        cluster.answer(node, 1, 5_500, facts);
+    }
+    cluster.remove_n1(4_800, 7_000);
+
+    let history = cluster.history();
+    let outages: Vec<u64> = history.roles[0].outages.iter().map(|outage| outage.from - START).collect();
+    assert_eq!(outages, [4_901]);
+    assert!(steps(&history).iter().any(|step| step.contains("It hosted Web")), "{:#?}", steps(&history));
+}
+
+#[test]
 fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
     let hang = Some("Terminate did not return");
     for phase in [MembershipPhase::InGrace, MembershipPhase::NoQuorum] {
