@@ -110,8 +110,8 @@ pub struct NetworkView {
     pub name: String,
     /// Its id.
     pub id: String,
-    /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats. With one: `Up` if
-    /// every node that is up was heard from within the detection time, else `Partitioned`; `Down` if no node is up.
+    /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats. With one: `Up`, or
+    /// `Down` if no node is up.
     pub state: String,
     /// Property Role: 0 none, 1 cluster, 2 clients, 3 both.
     pub role: u32,
@@ -206,16 +206,9 @@ pub fn network_state(context: ViewContext<'_>, network: &Object) -> NetworkState
     if let Some(tracked) = context.state.find_network_if_multiple(&network.id()) {
         return context.state.network_state(tracked);
     }
-    let mut up = context.state.nodes.values().filter(|n| n.state == NodeState::Up).peekable();
-    if up.peek().is_none() {
-        return NetworkState::Down;
-    }
-    let limit = context.state.config.detection_time();
-    let is_reachable = |id| {
-        id == context.node_info.node
-            || context.local.last_heard.get(&id).is_some_and(|at| context.local.now.since(*at) <= limit)
-    };
-    if up.all(|n| is_reachable(n.id)) { NetworkState::Up } else { NetworkState::Partitioned }
+    // Members that cannot reach each other on the only network are removed, so those that remain are connected.
+    let has_member = context.state.nodes.values().any(|node| node.state == NodeState::Up);
+    if has_member { NetworkState::Up } else { NetworkState::Down }
 }
 
 /// A name that clients of the cluster's services look up.

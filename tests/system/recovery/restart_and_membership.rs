@@ -185,8 +185,8 @@ fn fourth_node_joins_and_is_evicted() {
     assert_eq!(fourth.client.get("/cluster")["Id"], id);
     wait_for_values(&fourth.client, &["1"]);
     assert_eq!(interface_count(&lab), 4);
-    // The responding node can learn of the join from the leader before it receives the new node's first heartbeat.
-    let networks = lab.wait_until("/networks", |networks| networks[0]["State"] == "Up");
+    let networks = lab.get("/networks");
+    assert_eq!(networks[0]["State"], "Up");
     assert_eq!(networks.as_array().map(Vec::len), Some(1), "{networks}");
     assert_eq!(networks[0]["Name"], "Cluster Network 1");
     assert_eq!(networks[0]["Role"], 3);

@@ -349,3 +349,14 @@ fn simulation_snapshot_decodes_to_the_cluster_state() {
         assert_eq!(server.send_json("GET", "/simulations/state?seed=1", Json::Null).await.0, 400);
     });
 }
+
+/// A node can learn of a new member from the leader before it receives that member's first heartbeat.
+#[test]
+fn network_is_up_before_the_first_heartbeat_of_a_member() {
+    run_async(async {
+        // This backend has heard only from n2 and n3.
+        let server = TestServer::start(&FakeBackend::on_node(NodeId(2))).await;
+        let networks: Json = server.get("/networks").await;
+        assert_eq!(networks[0]["State"], "Up", "{networks}");
+    });
+}
