@@ -13,8 +13,6 @@ pub const BUILD_DEMO: &str =
     "build --locked --workspace --test demo --bin cluster --features cluster-svc/external-dashboard";
 /// The target of the dashboard's simulator.
 pub const WASM_TARGET: &str = "wasm32-unknown-unknown";
-/// The oldest Node.js that vite runs on: major and minor version.
-const NODE_VERSION: (u32, u32) = (20, 19);
 const INSTALL_NODE: &str =
     "Install a current one from nodejs.org, or with nvm: `nvm install --lts` (macOS: `brew install node`).";
 
@@ -31,8 +29,7 @@ pub enum MissingToolError {
 
 impl fmt::Display for MissingToolError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (major, minor) = NODE_VERSION;
-        let needed = format_args!("The dashboard is built with Node.js {major}.{minor} or newer");
+        let needed = "The dashboard is built with Node.js 20.19, or with 22.12 or newer";
         match self {
             MissingToolError::Node => write!(f, "Node.js is missing. {needed}.\n{INSTALL_NODE}"),
             MissingToolError::NewerNode(version) => {
@@ -87,7 +84,9 @@ fn has_target(target: &str) -> bool {
 fn check_node_version(version: &str) -> Result<(), MissingToolError> {
     let mut numbers = version.trim_start_matches('v').split('.').map(|number| number.parse().unwrap_or(0));
     let actual = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
-    if actual >= NODE_VERSION { Ok(()) } else { Err(MissingToolError::NewerNode(version.to_owned())) }
+    // These are the versions that vite supports.
+    let is_supported = matches!(actual, (20, 19..) | (22, 12..) | (23.., _));
+    if is_supported { Ok(()) } else { Err(MissingToolError::NewerNode(version.to_owned())) }
 }
 
 /// The trimmed output of a command, if it succeeds.
@@ -105,7 +104,7 @@ mod tests {
         for version in ["v20.19.0", "v20.100.1", "v22.12.0", "v100.0.0"] {
             assert_eq!(check_node_version(version), Ok(()), "{version}");
         }
-        for version in ["v20.9.0", "v18.20.4", "v8.17.0", ""] {
+        for version in ["v20.9.0", "v21.7.3", "v22.11.0", "v18.20.4", "v8.17.0", ""] {
             assert_eq!(check_node_version(version), Err(MissingToolError::NewerNode(version.to_owned())));
         }
     }
