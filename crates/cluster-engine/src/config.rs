@@ -80,6 +80,8 @@ pub struct EngineSabotage {
     pub no_learner_campaign: bool,
     /// Entries are sent to a file share witness before they are durable on the leader.
     pub share_runs_ahead: bool,
+    /// A node's arbitration backoff continues when quorum returns, and when quorum comes to depend on the witness.
+    pub keep_backoff: bool,
     /// G1: the grant of any one voter extends grace.
     pub grace_without_majority: bool,
     /// G2: the leader fences without regard to grace requests on the quorum device.

@@ -41,6 +41,10 @@ pub struct Sabotage {
     pub clocks_run_fast: bool,
     /// A service that sleeps until its next deadline is not woken.
     pub timers_lost: bool,
+    /// A machine repeats its request to rejoin without waiting for the reply, and is given a second voter id.
+    pub rejoins_twice: bool,
+    /// The checker of restart thresholds dates a failure by its commit, which raises false alarms.
+    pub failures_dated_by_commit: bool,
     /// R1: the new owner opens the previous owner's witness store instead of a copy.
     pub witness_shares_store: bool,
     /// R1: the new owner copies the store of the witness before it raises the epoch.

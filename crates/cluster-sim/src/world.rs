@@ -36,6 +36,7 @@ use cluster_engine::state::policy::characteristics;
 use cluster_engine::state::properties::Profile;
 use cluster_engine::state::{ClusterState, Command, CommandOutput, FormSpec, FormType, NodeCommand};
 use cluster_engine::{ApplyMode, Engine, Event, NetworkLayout, Notice, SharedApplyCache};
+use serde::{Deserialize, Serialize};
 
 use self::event_queue::EventQueue;
 use self::events::SimEvent;
@@ -51,7 +52,7 @@ use crate::sabotage::Sabotage;
 pub const START: Time = Time(1_700_000_000_000 - 1_700_000_000_000 % 86_400_000 + 43_200_000);
 
 /// How the links and disks behave. All chances in per mille, all times in ms.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultRates {
     /// A message is lost.
     pub loss: u64,

@@ -12,6 +12,7 @@ mod rejoin;
 mod sabotage;
 mod scenario_completion;
 mod scenarios;
+mod schedule;
 mod sites;
 mod state_machine_panics;
 mod store_backups;

@@ -1,14 +1,22 @@
-//! Each invariant can catch a violation: with a rule disabled, some storm violates the invariant that depends on it.
+//! Each rule has a recorded fault schedule that passes with the rule, and violates an invariant without it.
+//!
+//! A change to the engine's timing can make a schedule miss its fault. The test then fails, and `UPDATE_EXPECT=1`
+//! records a new schedule.
 
 use cluster_api::{Guid, NodeId, Operation};
 use cluster_engine::{EngineSabotage, replica};
 use cluster_sim::Sabotage;
 use cluster_sim::fault::{Behaviour, Fault};
+use cluster_sim::invariants::Violation;
 use cluster_sim::scenario::{self, SimRunner};
-use cluster_sim::storm::{self, Action, Kind, Settings, TimedAction};
+use cluster_sim::storm::{self, Action, Kind, Settings, TimedAction, shrink};
 
-/// The most seeds searched for a violation.
-const MAX_SEEDS: u64 = 2_000;
+use crate::schedule::Schedule;
+
+/// The most storms searched for a new schedule.
+const MAX_SEEDS: u64 = 10_000;
+/// The most seeds tried with the actions of a stale schedule.
+const MAX_RETIMINGS: u64 = 200;
 
 fn engine_sabotage(change: impl Fn(&mut EngineSabotage)) -> Sabotage {
     let mut engine = EngineSabotage::default();
@@ -22,91 +30,115 @@ fn world_sabotage(change: impl Fn(&mut Sabotage)) -> Sabotage {
     sabotage
 }
 
-/// Asserts that some seed violates one of `invariants`, trying `known_seed` first. Seeds that violate another invariant
-/// are skipped.
-fn assert_detected(name: &str, sabotage: Sabotage, kind: Kind, known_seed: u64, invariants: &[&str]) {
-    let mut others: Vec<String> = Vec::new();
-    for seed in std::iter::once(known_seed).chain(0..MAX_SEEDS) {
-        let (outcome, _) = storm::run(Settings::new(seed, kind), sabotage, false);
-        let Some(violation) = outcome.violation else { continue };
-        if invariants.contains(&violation.invariant) {
-            println!("{name}: found by seed {seed} ({kind}): {}: {}", violation.invariant, violation.message);
-            if seed != known_seed {
-                println!("{name}: seed {known_seed} did not find it; write {seed} into the table to skip the search");
-            }
-            return;
-        }
-        others.push(format!("{seed} {}", violation.invariant));
+/// Asserts that the schedule of this name violates one of `invariants` with the sabotage, and none without it.
+fn assert_detected(name: &str, sabotage: Sabotage, kind: Kind, invariants: &[&str]) {
+    let is_expected =
+        |violation: Option<Violation>| violation.is_some_and(|found| invariants.contains(&found.invariant));
+    if std::env::var_os("UPDATE_EXPECT").is_some() {
+        let schedule = find_schedule(name, sabotage, kind, is_expected).expect("some storm detects the sabotage");
+        schedule.save(name).expect("the schedule can be written");
     }
-    panic!("{name}: {invariants:?} was not broken in {MAX_SEEDS} seeds ({kind}); others: {}", others.join(", "));
+
+    let advice = "To record a new schedule, run this test with UPDATE_EXPECT=1.";
+    let schedule = Schedule::load(name).unwrap_or_else(|error| panic!("cannot load the schedule: {error}. {advice}"));
+    assert_eq!(schedule.run(Sabotage::default()), None, "the schedule fails without any sabotage");
+    let violation = schedule.run(sabotage);
+    assert!(is_expected(violation.clone()), "expected a violation of {invariants:?}, found {violation:?}. {advice}");
+}
+
+/// Returns the recorded schedule if it still detects the sabotage, if necessary with other message delays. Otherwise
+/// searches the storms of a kind from `WOLFDEN_FIRST_SEED` on, and shrinks the first one that does.
+fn find_schedule(
+    name: &str,
+    sabotage: Sabotage,
+    kind: Kind,
+    is_expected: impl Fn(Option<Violation>) -> bool,
+) -> Option<Schedule> {
+    if let Ok(mut schedule) = Schedule::load(name) {
+        for _ in 0..MAX_RETIMINGS {
+            if is_expected(schedule.run(sabotage)) {
+                return Some(schedule);
+            }
+            schedule.settings.seed += 1;
+        }
+    }
+
+    let first = crate::storms::env_number("WOLFDEN_FIRST_SEED", 0);
+    let mut storms = (first..first + MAX_SEEDS).map(|seed| Settings::new(seed, kind));
+    let settings = storms.find(|settings| is_expected(storm::run(*settings, sabotage, false).0.violation))?;
+    let shrunk = shrink::shrink(settings, sabotage, shrink::MAX_RUNS, &mut |_, _| {})?;
+    Some(Schedule { settings: shrunk.settings, actions: shrunk.actions })
 }
 
 /// Defines one test per row, so that they run in parallel.
 macro_rules! sabotage_tests {
-    ($($test:ident: $sabotage:expr, $kind:ident $known_seed:literal, [$($invariant:literal),+];)+) => {
+    ($($test:ident: $sabotage:expr, $kind:ident, [$($invariant:literal),+];)+) => {
         $(#[test]
         fn $test() {
-            assert_detected(stringify!($test), $sabotage, Kind::$kind, $known_seed, &[$($invariant),+]);
+            assert_detected(stringify!($test), $sabotage, Kind::$kind, &[$($invariant),+]);
         })+
     };
 }
 
 sabotage_tests! {
     // Rules of the engine. G1 to G5 are the rules of grace (docs/internals/membership.md).
-    detects_no_fence_delay: engine_sabotage(|e| e.no_fence_delay = true), Freezing 42, ["one_host", "fenced_has_stopped"];
-    detects_ignored_lease: engine_sabotage(|e| e.ignore_lease = true), NodeMajority 7, ["one_host", "fenced_has_stopped"];
-    detects_reply_before_commit: engine_sabotage(|e| e.reply_before_commit = true), Crashes 7, ["acknowledged_is_kept"];
-    detects_unknown_outcome_reported_as_refusal: engine_sabotage(|e| e.unknown_is_refused = true), Crashes 0, ["refusal_changes_nothing"];
-    detects_read_without_quorum_check: engine_sabotage(|e| e.skip_read_index = true), ReadHeavy 0, ["acknowledged_is_kept"];
-    detects_rolled_back_stores_trusted: engine_sabotage(|e| e.trust_rolled_back_stores = true), Backups 100,
+    detects_no_fence_delay: engine_sabotage(|e| e.no_fence_delay = true), Freezing, ["one_host", "fenced_has_stopped"];
+    detects_ignored_lease: engine_sabotage(|e| e.ignore_lease = true), NodeMajority, ["one_host", "fenced_has_stopped"];
+    detects_reply_before_commit: engine_sabotage(|e| e.reply_before_commit = true), Crashes, ["acknowledged_is_kept"];
+    detects_unknown_outcome_reported_as_refusal: engine_sabotage(|e| e.unknown_is_refused = true), Crashes, ["refusal_changes_nothing"];
+    detects_read_without_quorum_check: engine_sabotage(|e| e.skip_read_index = true), ReadHeavy, ["acknowledged_is_kept"];
+    detects_rolled_back_stores_trusted: engine_sabotage(|e| e.trust_rolled_back_stores = true), Backups,
         ["acknowledged_is_kept", "one_quorum", "same_state"];
     detects_ack_before_persist: engine_sabotage(|e| e.replica = replica::Sabotage { ack_before_persist: true, ..Default::default() }),
-        Crashes 599, ["acknowledged_is_kept", "same_state", "one_quorum"];
-    detects_wrong_clock_trusted: engine_sabotage(|e| e.trust_every_clock = true), WrongClocks 3, ["heals"];
+        Crashes, ["acknowledged_is_kept", "same_state", "one_quorum"];
+    detects_wrong_clock_trusted: engine_sabotage(|e| e.trust_every_clock = true), WrongClocks, ["heals"];
     detects_unstaggered_election_timeouts: engine_sabotage(|e| e.replica = replica::Sabotage { no_turns: true, ..Default::default() }),
-        RollingCrashes 62, ["majority_keeps"];
-    detects_heartbeats_waiting_for_flushes: engine_sabotage(|e| e.replica.heartbeats_wait_for_log = true), SlowDisks 2, ["heals", "majority_keeps"];
-    detects_elections_timing_out_during_flushes: engine_sabotage(|e| e.replica.impatient_elections = true), SlowDisks 63, ["heals"];
-    detects_share_ahead_of_durable_entries: engine_sabotage(|e| e.share_runs_ahead = true), Reconfiguring 1330, ["heals"];
-    detects_g1_grace_without_a_majority: engine_sabotage(|e| e.grace_without_majority = true), SplitBrain 7, ["one_host", "fenced_has_stopped"];
-    detects_g2_grants_of_the_witness_ignored: engine_sabotage(|e| e.ignore_device_grants = true), SplitBrain 3, ["one_host", "fenced_has_stopped"];
-    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain 68, ["one_host", "fenced_has_stopped"];
-    detects_g2_old_reports_trusted: engine_sabotage(|e| e.trust_old_reports = true), SplitBrain 50, ["one_host", "fenced_has_stopped"];
-    detects_g3_votes_run_ahead: engine_sabotage(|e| e.votes_run_ahead = true), SplitBrain 2, ["one_host", "fenced_has_stopped"];
-    detects_g5_takeover_forgotten: engine_sabotage(|e| e.forget_takeover = true), SplitBrain 43, ["one_host", "fenced_has_stopped"];
-    detects_pruning_before_the_graph_has_settled: engine_sabotage(|e| e.prune_at_once = true), RollingCrashes 5, ["majority_keeps"];
-    detects_nondeterministic_apply: engine_sabotage(|e| e.diverge_at = Some(40)), NodeMajority 0, ["same_state"];
-    detects_stale_config_cache: engine_sabotage(|e| e.stale_cache_at = Some(40)), NodeMajority 0, ["valid_state"];
-    detects_volumes_used_without_a_lease: engine_sabotage(|e| e.volumes_ignore_lease = true), SharedVolumes 0, ["no_fenced_access"];
-    detects_a_second_coordinator: world_sabotage(|w| w.terminate_ignored = true), SharedVolumes 2, ["one_coordinator"];
+        RollingCrashes, ["majority_keeps"];
+    detects_heartbeats_waiting_for_flushes: engine_sabotage(|e| e.replica.heartbeats_wait_for_log = true), SlowDisks, ["heals", "majority_keeps"];
+    detects_elections_timing_out_during_flushes: engine_sabotage(|e| e.replica.impatient_elections = true), SlowDisks, ["heals"];
+    detects_share_ahead_of_durable_entries: engine_sabotage(|e| e.share_runs_ahead = true), Reconfiguring, ["heals"];
+    detects_backoff_kept_after_quorum_returns: engine_sabotage(|e| e.keep_backoff = true), WitnessSurvival, ["majority_keeps"];
+    detects_g1_grace_without_a_majority: engine_sabotage(|e| e.grace_without_majority = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_g2_grants_of_the_witness_ignored: engine_sabotage(|e| e.ignore_device_grants = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_g2_grants_of_nodes_ignored: engine_sabotage(|e| e.ignore_node_grants = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_g2_old_reports_trusted: engine_sabotage(|e| e.trust_old_reports = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_g3_votes_run_ahead: engine_sabotage(|e| e.votes_run_ahead = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_g5_takeover_forgotten: engine_sabotage(|e| e.forget_takeover = true), SplitBrain, ["one_host", "fenced_has_stopped"];
+    detects_pruning_before_the_graph_has_settled: engine_sabotage(|e| e.prune_at_once = true), RollingCrashes, ["majority_keeps"];
+    detects_nondeterministic_apply: engine_sabotage(|e| e.diverge_at = Some(40)), NodeMajority, ["same_state"];
+    detects_stale_config_cache: engine_sabotage(|e| e.stale_cache_at = Some(40)), NodeMajority, ["valid_state"];
+    detects_volumes_used_without_a_lease: engine_sabotage(|e| e.volumes_ignore_lease = true), SharedVolumes, ["no_fenced_access"];
+    detects_a_second_coordinator: world_sabotage(|w| w.terminate_ignored = true), SharedVolumes, ["one_coordinator"];
     // Rules of the simulated world.
-    detects_deltas_lost: world_sabotage(|w| w.deltas_lost = true), NodeMajority 0, ["changes_notified"];
-    detects_persisted_before_durable: world_sabotage(|w| w.persisted_before_durable = true), Crashes 14,
+    detects_deltas_lost: world_sabotage(|w| w.deltas_lost = true), NodeMajority, ["changes_notified"];
+    detects_persisted_before_durable: world_sabotage(|w| w.persisted_before_durable = true), Crashes,
         ["acknowledged_is_kept", "same_state", "one_quorum", "only_forward"];
-    detects_store_rolls_back: world_sabotage(|w| w.store_rolls_back = true), Crashes 1, ["only_forward"];
-    detects_entries_altered: world_sabotage(|w| w.entries_altered = true), NodeMajority 0, ["one_quorum"];
-    detects_snapshot_altered: world_sabotage(|w| w.snapshot_altered = true), NodeMajority 0, ["same_state"];
-    detects_terminate_ignored: world_sabotage(|w| w.terminate_ignored = true), Partitions 1, ["one_host", "fenced_has_stopped"];
-    detects_missing_watchdog: world_sabotage(|w| w.no_watchdog = true), Any 241, ["one_host", "fenced_has_stopped"];
-    detects_terminate_report_lost: world_sabotage(|w| w.terminate_report_lost = true), ResourceFailures 2, ["pending_bounded"];
-    detects_online_reported_too_soon: world_sabotage(|w| w.online_too_soon = true), ResourceFailures 0, ["dependency_order"];
-    detects_calls_misrouted: world_sabotage(|w| w.calls_misrouted = true), NodeMajority 6, ["possible_owner"];
-    detects_replies_lost: world_sabotage(|w| w.replies_lost = true), NodeMajority 1, ["one_reply"];
-    detects_replies_duplicated: world_sabotage(|w| w.replies_twice = true), NodeMajority 0, ["one_reply"];
-    detects_clocks_run_fast: world_sabotage(|w| w.clocks_run_fast = true), ResourceFailures 113, ["threshold_kept"];
-    detects_timers_lost: world_sabotage(|w| w.timers_lost = true), NodeMajority 1, ["heals"];
+    detects_store_rolls_back: world_sabotage(|w| w.store_rolls_back = true), Crashes, ["only_forward"];
+    detects_entries_altered: world_sabotage(|w| w.entries_altered = true), NodeMajority, ["one_quorum"];
+    detects_snapshot_altered: world_sabotage(|w| w.snapshot_altered = true), NodeMajority, ["same_state"];
+    detects_terminate_ignored: world_sabotage(|w| w.terminate_ignored = true), Partitions, ["one_host", "fenced_has_stopped"];
+    detects_missing_watchdog: world_sabotage(|w| w.no_watchdog = true), Any, ["one_host", "fenced_has_stopped"];
+    detects_terminate_report_lost: world_sabotage(|w| w.terminate_report_lost = true), ResourceFailures, ["pending_bounded"];
+    detects_online_reported_too_soon: world_sabotage(|w| w.online_too_soon = true), ResourceFailures, ["dependency_order"];
+    detects_calls_misrouted: world_sabotage(|w| w.calls_misrouted = true), NodeMajority, ["possible_owner"];
+    detects_replies_lost: world_sabotage(|w| w.replies_lost = true), NodeMajority, ["one_reply"];
+    detects_replies_duplicated: world_sabotage(|w| w.replies_twice = true), NodeMajority, ["one_reply"];
+    detects_clocks_run_fast: world_sabotage(|w| w.clocks_run_fast = true), ResourceFailures, ["threshold_kept"];
+    detects_timers_lost: world_sabotage(|w| w.timers_lost = true), NodeMajority, ["heals"];
+    detects_rejoining_twice: world_sabotage(|w| w.rejoins_twice = true), ForcedQuorum, ["heals"];
+    detects_failures_dated_by_commit: world_sabotage(|w| w.failures_dated_by_commit = true), DiskOnly, ["threshold_kept"];
     // The rules of the witness (docs/internals/witness.md). Disabling R2 alone shows nothing: R3 and R5 come after the flush and
     // hold.
-    detects_r1_shared_store: world_sabotage(|w| w.witness_shares_store = true), DiskOnly 168,
+    detects_r1_shared_store: world_sabotage(|w| w.witness_shares_store = true), DiskOnly,
         ["acknowledged_is_kept", "same_state", "one_quorum", "heals"];
-    detects_r1_copy_before_raising_the_epoch: world_sabotage(|w| w.witness_copies_first = true), DiskOnly 30,
+    detects_r1_copy_before_raising_the_epoch: world_sabotage(|w| w.witness_copies_first = true), DiskOnly,
         ["acknowledged_is_kept", "same_state", "one_quorum"];
     detects_r2_and_r3_no_checks: world_sabotage(|w| {
         w.witness_flushes_unchecked = true;
         w.witness_sends_unchecked = true;
         w.witness_check_passes = true;
-    }), DiskOnly 5, ["acknowledged_is_kept", "same_state", "one_quorum"];
-    detects_r6_failed_check_ignored: world_sabotage(|w| w.witness_ignores_failed_check = true), DiskOnly 5, ["acknowledged_is_kept", "same_state", "one_quorum"];
+    }), DiskOnly, ["acknowledged_is_kept", "same_state", "one_quorum"];
+    detects_r6_failed_check_ignored: world_sabotage(|w| w.witness_ignores_failed_check = true), DiskOnly, ["acknowledged_is_kept", "same_state", "one_quorum"];
 }
 
 /// Rules whose violation takes a sequence of events that a storm seldom generates. Each scenario passes with the rule

@@ -5,12 +5,12 @@
 use cluster_sim::Sabotage;
 use cluster_sim::storm::{self, Kind, Settings};
 
-fn env_number(name: &str, default: u64) -> u64 {
+pub(crate) fn env_number(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default)
 }
 
 /// Seeds of each kind. `./test.sh --full` runs more.
-const SEEDS: u64 = 20;
+const SEEDS: u64 = 3;
 
 fn assert_invariants_hold(kind: Kind) {
     let (first, count) = (env_number("WOLFDEN_FIRST_SEED", 0), env_number("WOLFDEN_SEEDS", SEEDS));
@@ -69,76 +69,6 @@ storms! {
     invariants_hold_with_random_admin_commands: Administering,
     invariants_hold_with_slow_disks: SlowDisks,
     invariants_hold_with_shared_volumes: SharedVolumes,
-}
-
-/// Seeds that failed once, each with the bug that it found.
-#[test]
-fn regression_seeds_pass() {
-    for (kind, seed, bug) in [
-        (Kind::Takeover, 203_052, "the checker dated a failure by a commit that had waited 16 s for quorum"),
-        (Kind::DiskOnly, 203_865, "the checker did not expect cluster time to catch up after an isolation"),
-        (Kind::Administering, 200_427, "an isolated resource changed groups, and ran twice"),
-        (Kind::Administering, 201_698, "an evicted node created a group and became its owner"),
-        (
-            Kind::WrongClocks,
-            3,
-            "cluster time leapt forward by ten years, and a group was started while it still ran on an isolated node",
-        ),
-        (
-            Kind::Any,
-            1,
-            "the witness was given up in the step in which it led, for a quorum resource that was to go offline",
-        ),
-        (Kind::Any, 3, "the witness was given up for an owner of the quorum resource that was not there"),
-        (Kind::Any, 23, "a discarded store counted as rolled back"),
-        (Kind::ForcedQuorum, 3, "two lineages forced from the same log shared the store of the witness"),
-        (Kind::ForcedQuorum, 57, "a node that joined anew was given two ids, and the cluster waited for the other one"),
-        (Kind::ReadHeavy, 29, "a node started with prevent quorum was alone"),
-        (Kind::Crashes, 84, "a new leader's clock was a second ahead, which shortened the wait for an isolated node"),
-        (Kind::Partitions, 627, "a group that was drained from an isolated node kept moving when the node was back"),
-        (Kind::ReadHeavy, 1285, "a leader forgot its first lease in the step in which it had earned and used it"),
-        (Kind::Crashes, 17, "a resource came online whose provider had ended with its monitor a moment ago"),
-        (
-            Kind::Partitions,
-            203,
-            "a call was made a second time after its monitor had ended, while its failure was on its way",
-        ),
-        (
-            Kind::FalseReports,
-            221,
-            "the simulated monitor reported a failure that it had found before the resource came online anew",
-        ),
-        (Kind::DiskOnly, 48, "a node that came back had ended its resources before anybody knew that it was there"),
-        (
-            Kind::ClusterStops,
-            177,
-            "a group that ran on an isolated node was moved while the cluster waited for that node",
-        ),
-        (Kind::Any, 52, "disk-only quorum was given up, and all nodes died before the nodes had votes"),
-        (Kind::ForcedQuorum, 103, "restarts of two lineages were counted together"),
-        (
-            Kind::ReadHeavy,
-            2721,
-            "a service that lost its lease and was stopped then waited for ever for what had ended",
-        ),
-        (Kind::Administering, 2057, "a quarantined node that reconnected was never fenced"),
-        (
-            Kind::SplitBrain,
-            100_625,
-            "a node that had missed a change of votes defended the device without hosting the witness",
-        ),
-        (
-            Kind::WitnessSurvival,
-            102_569,
-            "a node that had quorum again still paused its arbitrations because of an old log",
-        ),
-        (Kind::Takeover, 104_084, "a node that stopped after a lapse waited for a witness that could not move"),
-        (Kind::ReadHeavy, 340, "a leader that stepped down within its term forgot that it had acknowledged itself"),
-        (Kind::WitnessSurvival, 365, "a node and its witness campaigned in the same tick and split the vote"),
-    ] {
-        let (outcome, _) = storm::run(Settings::new(seed, kind), Sabotage::default(), false);
-        assert_eq!(outcome.violation, None, "{}: {bug}", outcome.replay_command());
-    }
 }
 
 #[test]

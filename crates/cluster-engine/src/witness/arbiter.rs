@@ -196,7 +196,7 @@ impl Arbiter {
         self.handle_quorum_resource_change(env);
         let was_needed = self.needed_since.is_some();
         self.needed_since = is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
-        if !was_needed && self.needed_since.is_some() && self.hosting_timeouts == 0 {
+        if !was_needed && self.needed_since.is_some() && self.hosting_timeouts == 0 && !cx.sabotage().keep_backoff {
             // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend on.
             let latest = cx.now() + Millis(cx.detection_time().0 * NO_QUORUM_BACKOFF_DETECTIONS);
             self.backoff_until.take_if(|until| *until > latest);
@@ -557,7 +557,7 @@ impl Arbiter {
         let cx = env.cx;
         if env.contact().is_quorate() {
             // The long backoff after hosting without quorum must not delay the next failover.
-            if std::mem::take(&mut self.hosting_timeouts) > 0 {
+            if std::mem::take(&mut self.hosting_timeouts) > 0 && !cx.sabotage().keep_backoff {
                 self.backoff_until = None;
             }
             self.logged_witness_needed = false;

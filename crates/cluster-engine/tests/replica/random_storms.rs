@@ -26,7 +26,8 @@ fn run_storms(from: u64, to: u64, sabotage: Sabotage) -> Vec<Result<storm::Summa
 
 #[test]
 fn invariants_hold_in_every_storm() {
-    let results = run_storms(0, seed_count(), Sabotage::default());
+    let first = std::env::var("WOLFDEN_FIRST_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+    let results = run_storms(first, first + seed_count(), Sabotage::default());
     let violations: Vec<&Violation> = results.iter().filter_map(|result| result.as_ref().err()).collect();
     assert!(violations.is_empty(), "{} of {} seeds failed:\n{}", violations.len(), results.len(), violations[0].detail);
     let total = |field: fn(&storm::Summary) -> u64| {
@@ -67,10 +68,12 @@ fn same_seed_gives_the_same_run() {
 /// The most storms searched for a violation when a rule is disabled.
 const MAX_SEARCH_SEEDS: u64 = 12_000;
 
-/// Asserts that some seed fails with one of the `expected` violations, trying `known_seed` first.
-fn assert_detected(rule: &str, sabotage: Sabotage, known_seed: u64, expected: &[ViolationKind]) {
+/// Asserts that some seed fails with one of the `expected` violations.
+///
+/// This tests the storms. The rules themselves have directed tests in `safety_rules` and in the simulator.
+fn assert_detected(rule: &str, sabotage: Sabotage, expected: &[ViolationKind]) {
     let is_expected = |violation: &Violation| expected.contains(&violation.kind);
-    let mut seeds = std::iter::once(known_seed).chain(0..MAX_SEARCH_SEEDS);
+    let mut seeds = 0..MAX_SEARCH_SEEDS;
     let found =
         seeds.find_map(|seed| storm::run(seed, sabotage).err().filter(is_expected).map(|violation| (seed, violation)));
     println!("{rule} disabled: {found:?}");
@@ -80,24 +83,19 @@ fn assert_detected(rule: &str, sabotage: Sabotage, known_seed: u64, expected: &[
 #[test]
 fn sending_before_the_term_is_durable_is_detected() {
     let sabotage = Sabotage { send_before_durable: true, ..Sabotage::default() };
-    assert_detected(
-        "sending only in a durable term",
-        sabotage,
-        24,
-        &[ViolationKind::TwoLeaders, ViolationKind::Diverged],
-    );
+    assert_detected("sending only in a durable term", sabotage, &[ViolationKind::TwoLeaders, ViolationKind::Diverged]);
 }
 
 #[test]
 fn leading_without_a_vote_is_detected() {
     let sabotage = Sabotage { serve_as_non_voter: true, ..Sabotage::default() };
-    assert_detected("resigning without a vote", sabotage, 1425, &[ViolationKind::StaleRead, ViolationKind::NotSettled]);
+    assert_detected("resigning without a vote", sabotage, &[ViolationKind::StaleRead, ViolationKind::NotSettled]);
 }
 
 #[test]
 fn unreported_lost_snapshot_is_detected() {
     let sabotage = Sabotage { no_snapshot_report: true, ..Sabotage::default() };
-    assert_detected("reporting lost snapshots", sabotage, 3, &[ViolationKind::NotSettled]);
+    assert_detected("reporting lost snapshots", sabotage, &[ViolationKind::NotSettled]);
 }
 
 #[test]
@@ -106,7 +104,6 @@ fn acknowledging_before_persistence_is_detected() {
     assert_detected(
         "acknowledgement after persistence",
         sabotage,
-        12,
         &[ViolationKind::Diverged, ViolationKind::TwoLeaders, ViolationKind::WrongSnapshot],
     );
 }

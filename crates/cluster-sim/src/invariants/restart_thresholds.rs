@@ -55,7 +55,8 @@ impl RestartThresholds {
             let Some(state) = cx.world.state_of(*node) else { continue };
             // Without quorum, an entry is committed long after the failure that it records. And cluster time, by which
             // failures age, stays behind while a node is isolated and then catches up (`consensus::clock`, rule 4).
-            let failed_at = cx.world.now.min(notice.at);
+            let failed_at =
+                if cx.world.sabotage.failures_dated_by_commit { cx.world.now } else { cx.world.now.min(notice.at) };
             match subject {
                 Subject::Resource(name) if notice.change == Some(Change::RestartScheduled) => {
                     self.record_restart(lineage, name, state, failed_at)?;

@@ -4,12 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use cluster_engine::quorum::Model;
+use serde::{Deserialize, Serialize};
 
 use super::settings::Settings;
 use crate::world::FaultRates;
 
 /// A kind of storm.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
     /// The settings are generated from the seed alone.
     Any,

@@ -1,6 +1,7 @@
 //! A storm's settings: generated from its seed, and printed before it starts.
 
 use cluster_engine::quorum::Model;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::kind::Kind;
@@ -11,7 +12,7 @@ use crate::world::FaultRates;
 pub const DEFAULT_DURATION_MS: u64 = 60_000;
 
 /// The settings of a storm.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     pub seed: u64,
     /// What it stresses.

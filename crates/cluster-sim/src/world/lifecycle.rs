@@ -311,10 +311,11 @@ impl World {
         let is_reachable = |other: NodeId| self.is_connected(id, other);
         let is_candidate = |m: &&Machine| m.id != id && m.is_responsive() && m.lineage >= lineage && is_reachable(m.id);
         let contact = self.machines.values().filter(is_candidate).max_by_key(|m| (m.lineage, m.id == via, m.id));
-        if let Some((contact, incarnation)) = contact.filter(|_| !is_waiting).map(|m| (m.id, m.incarnation)) {
+        let may_ask = !is_waiting || self.sabotage.rejoins_twice;
+        if let Some((contact, incarnation)) = contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation)) {
             let ticket = self.next_ticket;
             let pending_request = Some((ticket, contact, incarnation, self.now));
-            if let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
+            if !is_waiting && let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
                 rejoining.pending_request = pending_request;
             }
             let command = NodeCommand::AddNode { name: name.clone(), address: name };
