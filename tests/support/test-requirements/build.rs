@@ -54,11 +54,14 @@ const PROGRAM_DIRS: [&str; 3] = ["/usr/bin", "/usr/sbin", "/usr/local/bin"];
 fn main() {
     let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let root = package.ancestors().nth(3).expect("the package is in a workspace");
-    for variable in ["CI", "CHROMIUM", "PATH", "USER"] {
-        println!("cargo::rerun-if-env-changed={variable}");
-    }
+    println!("cargo::rerun-if-env-changed=CI");
     // CI must run every test, so there a test that lacks a tool runs and fails.
     let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
+    if !is_ci {
+        for variable in ["CHROMIUM", "PATH", "USER"] {
+            println!("cargo::rerun-if-env-changed={variable}");
+        }
+    }
 
     let mut rows = String::new();
     for (name, description, probe) in REQUIREMENTS {
