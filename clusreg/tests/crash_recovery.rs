@@ -33,6 +33,9 @@ fn main() -> ExitCode {
         }
         return ExitCode::SUCCESS;
     }
+    if std::env::args().any(|argument| argument == "--skip=crash_recovery") {
+        return ExitCode::SUCCESS;
+    }
     // As for any test program, names given on the command line choose what runs.
     let mut names = std::env::args().skip(1).filter(|argument| !argument.starts_with('-')).peekable();
     if names.peek().is_some() && !names.any(|name| "crash_recovery".contains(&name)) {

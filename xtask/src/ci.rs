@@ -1,17 +1,19 @@
 //! `cargo xtask ci`: the lints and tests, in three suites. Every step runs even if an earlier one has failed, and the last
 //! line counts the tests of all of them.
 
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
+use std::thread::{self, JoinHandle};
 use std::time::{Instant, UNIX_EPOCH};
 
 use anyhow::{Result, bail, ensure};
 use clap::ValueEnum;
-use xtask_prerequisites::ensure_target;
+use xtask_prerequisites::{BUILD_DEMO, ensure_target};
 
 use self::test_counts::{Tally, run_junit, run_libtest};
 use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, succeeds, target_dir};
 use crate::{book, codegen, dist, fuzz, target, web, windows};
 
+mod rebuilds;
 mod test_counts;
 
 #[derive(clap::Args)]
@@ -51,7 +53,9 @@ enum Step {
     Web,
     /// (full) Run Clippy with warnings as errors
     Clippy,
-    /// Run each crate's tests and three system tests. --full runs all system tests
+    /// (full) Check that `cargo demo` and the tests compile nothing twice
+    Rebuilds,
+    /// Run the unit tests, a few storms and three system tests. --full runs all tests
     Test,
     /// (full) Build the site, check its links and test it in a browser
     Book,
@@ -85,6 +89,22 @@ enum Step {
 /// Builds the tests, and the programs and libraries that they run. `--all-targets` would also link a benchmark harness
 /// for each library and program that has no tests.
 const BUILD_TESTS: &str = "build --locked --workspace --lib --bins --examples --tests";
+/// Builds the system tests, and the programs and libraries that the default suite runs.
+const BUILD_SMOKE_TESTS: &str = "build --locked --workspace --lib --bins --test system";
+/// The tests of the default suite. Those of the excluded packages run real processes.
+const QUICK_TESTS: &str =
+    "test --locked --workspace --tests --exclude cluster-svc --exclude wolfden-testing --exclude wolfden-tests";
+/// The default suite also skips the tests whose names contain one of these: more real processes, and long searches.
+const SLOW_TESTS: &[&str] = &[
+    "with_processes::",
+    "crash_recovery",
+    "large_clusters::",
+    "history::cases::records_grow_",
+    "quorum::fencing_model_check::",
+    "quorum::partial_partitions::",
+    "quorum::survival_predictions::",
+    "quorum::vote_changes::",
+];
 /// The system tests of the default suite: one for each of Wolfden's three uses.
 const SMOKE_TESTS: [&str; 3] = [
     "documentation::readme::readme_commands_succeed",
@@ -125,7 +145,7 @@ pub(crate) fn run_steps(options: &Options) -> ! {
     };
     let (mut total, mut summary) = (Tally::default(), Vec::new());
     // If this fails, the step `test` fails in the same way and reports it.
-    let background_build = if options.steps.is_empty() { start_building_tests().ok() } else { None };
+    let background_build = options.steps.is_empty().then(|| start_building_tests(suite));
     for step in Step::value_variants().iter().filter(is_selected) {
         let name = format!("{step:?}").to_lowercase();
         println!("\n=== {name}");
@@ -139,11 +159,11 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }
-    if let Some(mut build) = background_build {
-        let _ = build.wait();
+    if let Some(Ok(build)) = background_build {
+        let _ = build.join();
     }
     if suite == Suite::Default && options.steps.is_empty() {
-        summary.push("`./test.sh --full` adds the lints, the other system tests and more storms.".to_owned());
+        summary.push("`./test.sh --full` adds the lints, the other real-process tests and longer searches.".to_owned());
     }
     println!("\n{}\n{total}", summary.join("\n"));
     std::process::exit(i32::from(total.failed > 0))
@@ -159,6 +179,7 @@ impl Step {
             | Step::Deny
             | Step::Advisories
             | Step::Clippy
+            | Step::Rebuilds
             | Step::Book
             | Step::Doc => Suite::Full,
             Step::Macos
@@ -195,6 +216,12 @@ impl Step {
             Step::Clippy => {
                 ensure_component("clippy", "clippy")?;
                 run(&mut cargo("clippy --locked --workspace --all-targets --keep-going -- -D warnings"))?;
+            }
+            Step::Rebuilds => {
+                web::build()?;
+                let quick_tests = format!("{QUICK_TESTS} --no-run");
+                let all_tests = "test --locked --workspace --no-run";
+                rebuilds::check(BUILD_TESTS, &[BUILD_DEMO, BUILD_SMOKE_TESTS, &quick_tests, all_tests])?;
             }
             Step::Test => {
                 return match suite {
@@ -288,16 +315,20 @@ fn test_web(suite: Suite) -> Result<Tally> {
     run_junit(vitest.arg(&report), &report)
 }
 
-/// Runs the crates' own tests and [`SMOKE_TESTS`] with `cargo test`, so that no test runner has to be installed.
+/// Runs [`QUICK_TESTS`] and [`SMOKE_TESTS`] with `cargo test`, so that no test runner has to be installed.
 fn test_crates() -> Result<Tally> {
-    build_tests()?;
-    let mut crate_tests = cargo("test --locked --workspace --exclude wolfden-tests --tests --no-fail-fast");
+    web::build()?;
+    run(&mut cargo(BUILD_SMOKE_TESTS))?;
+
+    let mut crate_tests = cargo(QUICK_TESTS);
+    crate_tests.args(["--no-fail-fast", "--"]).args(SLOW_TESTS.iter().map(|name| format!("--skip={name}")));
     if std::env::var_os("RUST_TEST_THREADS").is_none() {
         // Many tests wait for processes or timers, so a small machine runs more of them than it has cores.
         let cores = std::thread::available_parallelism()?.get();
         crate_tests.env("RUST_TEST_THREADS", cores.max(MIN_TEST_THREADS).to_string());
     }
     let mut tally = run_libtest(&mut crate_tests)?;
+    tally += run_libtest(&mut cargo("test --locked --workspace --bin bench"))?;
 
     if target::Target::new(None)?.is_macos() {
         println!("SKIPPED: the system tests need Linux; use the devcontainer");
@@ -315,7 +346,8 @@ fn test_crates() -> Result<Tally> {
 fn test_everything(profile: &str, environment: &[(&str, &str)], seed: Option<String>) -> Result<Tally> {
     ensure_cargo_plugin("nextest", "0.9.143")?;
     web::install_packages(&root().join("tests/azurite"))?;
-    build_tests()?;
+    web::build()?;
+    run(&mut cargo(BUILD_TESTS))?;
     if let Err(error) = windows::build(false) {
         eprintln!("warning: the tests under Wine cannot run: {error:#}");
     }
@@ -343,16 +375,24 @@ fn search_seed() -> Result<String> {
     }
 }
 
-fn build_tests() -> Result<()> {
-    web::build()?;
-    run(&mut cargo(BUILD_TESTS))
-}
-
 /// Compiles the tests during the first steps, which use only one core. Later cargo commands wait for its lock.
-fn start_building_tests() -> Result<Child> {
-    web::build()?;
+fn start_building_tests(suite: Suite) -> Result<JoinHandle<()>> {
+    // The tests embed the dashboard, whose build leaves cores idle. Meanwhile, compile what they share with the demo.
+    thread::scope(|scope| {
+        scope.spawn(|| run(&mut cargo(BUILD_DEMO)));
+        web::build()
+    })?;
+
     println!("Compiling the tests in the background. The first time, this takes a few minutes.");
-    Ok(cargo(BUILD_TESTS).stderr(Stdio::null()).spawn()?)
+    let builds = match suite {
+        Suite::Default => vec![cargo(BUILD_SMOKE_TESTS), cargo(&format!("{QUICK_TESTS} --no-run"))],
+        Suite::Full | Suite::Long => vec![cargo(BUILD_TESTS)],
+    };
+    Ok(thread::spawn(|| {
+        for mut build in builds {
+            let _ = build.stderr(Stdio::null()).status();
+        }
+    }))
 }
 
 fn miri() -> Result<Tally> {

@@ -17,7 +17,7 @@ use resapi_sys_mock::wide;
 use resmon::protocol::{Finding, FromMonitor, GuardMode, RequestId, ToMonitor};
 use resmon::virtual_monitor::{ActivitySignal, Library, MonitorEvent, Options, VirtualMonitor};
 
-use crate::call_guard_table::forbidden_calls_source;
+use super::call_guard_table::forbidden_calls_source;
 use crate::fake_service::{FakeService, Hive, TIMEOUT, handle_registry_call, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::{
     build_variant, cluster_api_dir, compile_linked, misbehaving_library, quorum_library, v2_library, versions_library,
