@@ -358,7 +358,7 @@ fn write_call(source: &mut String, arguments: &ArgumentRules, function: &Functio
             writeln!(source, "    printf(\"# %u\\n\", (unsigned)*a{required_index});\n    check_little(\"{name}\");");
     }
     if matches!(variant, CallVariant::Null | CallVariant::WrongHandle(_)) {
-        source.push_str("    keys_are_intact = 1;\n");
+        source.push_str("    is_intact = 1;\n");
     }
     source.push_str("    tear_down();\n}\n\n");
 }
