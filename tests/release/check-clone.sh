@@ -23,14 +23,22 @@ mkdir -p "$folder/home/user/.rustup/toolchains"
 cp -r "$toolchain" "$folder/home/user/.rustup/toolchains"
 
 cat >"$folder/home/user/readme-commands.sh" <<'SCRIPT'
+# The build must not need protoc. The original protobuf-build would fail on this setting.
+export PROTOC=/bin/false
 cargo demo --port 0 >~/demo.log &
 until grep -qs Ctrl-C ~/demo.log; do kill -0 $! && sleep 1 || exit 1; done
 echo "figure: cargo demo printed its link after $SECONDS s"
+# The simulator's build holds this lock until it ends.
+log=web-ui/generated/simulator.log
+if { exec 3<$log; } 2>/dev/null; then flock --shared 3; fi
+test -s web-ui/dist/engine.wasm || { cat $log && exit 1; }
+echo "figure: the lessons were available after $SECONDS s"
 kill $! && wait $!
 PATH=$PWD/target/debug:$PATH tests/release/smoke-test.sh failover
 SECONDS=0
 ./test.sh
 echo "figure: ./test.sh took $SECONDS s"
+echo "figure: target holds $(du -sm target | cut -f1) MiB"
 SCRIPT
 
 # shellcheck disable=SC2016
