@@ -92,10 +92,32 @@ fn sync_parent_dir(path: &Path) -> io::Result<()> {
     }
 }
 
+/// A file whose lock is released as soon as this is dropped.
+///
+/// Closing the file is not enough. If another thread is starting a program, the child has a copy of the descriptor, and
+/// with it the lock, until it calls exec.
+#[derive(Debug)]
+pub struct UnlockOnDrop(pub File);
+
+impl std::ops::Deref for UnlockOnDrop {
+    type Target = File;
+
+    fn deref(&self) -> &File {
+        &self.0
+    }
+}
+
+impl Drop for UnlockOnDrop {
+    fn drop(&mut self) {
+        // If this fails, the lock ends with the last descriptor.
+        let _ = self.0.unlock();
+    }
+}
+
 /// An exclusively locked file. The lock is released on drop or when the process exits.
 #[derive(Debug)]
 pub struct LockedFile {
-    file: File,
+    file: UnlockOnDrop,
     path: PathBuf,
 }
 
@@ -112,7 +134,7 @@ impl LockedFile {
                 Err(TryLockError::WouldBlock) => return Ok(None),
                 Err(TryLockError::Error(error)) => return Err(error),
             }
-            let locked = LockedFile { file, path: path.to_owned() };
+            let locked = LockedFile { file: UnlockOnDrop(file), path: path.to_owned() };
             // The former owner may have unlinked the file after it was opened here; the lock is then on a file that no
             // other process can find.
             if locked.is_in_place()? {
@@ -152,7 +174,7 @@ impl LockedFile {
 /// at the same moment may fail and should be retried.
 pub fn is_locked(path: &Path) -> io::Result<bool> {
     let file = match File::open(path) {
-        Ok(file) => file,
+        Ok(file) => UnlockOnDrop(file),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         Err(error) => return Err(error),
     };
@@ -209,5 +231,16 @@ mod tests {
         let _new = LockedFile::try_lock(&path).expect("no I/O error").expect("free");
         old.remove().expect("nothing to do");
         assert!(path.exists(), "the new owner's file stays");
+    }
+
+    #[test]
+    fn lock_is_released_although_a_child_has_the_descriptor() {
+        let folder = tempfile::tempdir().expect("temp dir");
+        let path = folder.path().join("lock");
+        let lock = LockedFile::try_lock(&path).expect("no I/O error").expect("free");
+        let _inherited = lock.file.try_clone().expect("duplicated");
+
+        drop(lock);
+        assert!(!is_locked(&path).expect("no I/O error"));
     }
 }

@@ -18,6 +18,7 @@ use std::path::{Path, PathBuf};
 use clusreg::store::StoreError;
 use cluster_engine::replica::{StoredState, VoterId, Write};
 use serde::{Deserialize, Serialize};
+use wolfden_os::atomic_files::UnlockOnDrop;
 
 /// File names: the journal, its replacement while that is written, and the sync marker.
 const JOURNAL_FILE: &str = "journal";
@@ -42,7 +43,7 @@ const PREALLOCATE_BYTES: u64 = 256 << 10;
 pub(super) struct Journal {
     folder: PathBuf,
     file: File,
-    marker_file: File,
+    marker_file: UnlockOnDrop,
     header: Header,
     /// The offset of the next frame, and the end of the preallocated space.
     end: u64,
@@ -108,7 +109,7 @@ impl Journal {
         Ok(Some((Journal::from_contents(folder, file, marker_file, contents), voter, stored)))
     }
 
-    fn from_contents(folder: &Path, file: File, marker_file: File, contents: Contents) -> Journal {
+    fn from_contents(folder: &Path, file: File, marker_file: UnlockOnDrop, contents: Contents) -> Journal {
         let Contents { header, end, last_checksum, .. } = contents;
         // Bytes after the end may be stale, so space is preallocated again.
         Journal {
@@ -268,12 +269,12 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
 }
 
 /// Opens the sync marker and locks it.
-fn lock(folder: &Path) -> Result<File, StoreError> {
+fn lock(folder: &Path) -> Result<UnlockOnDrop, StoreError> {
     let path = folder.join(MARKER_FILE);
     let options = File::options().read(true).write(true).create(true).truncate(false).open(&path);
     let marker_file = options.map_err(io_error("opening", &path))?;
     match marker_file.try_lock() {
-        Ok(()) => Ok(marker_file),
+        Ok(()) => Ok(UnlockOnDrop(marker_file)),
         Err(TryLockError::WouldBlock) => Err(StoreError::InUse { folder: folder.to_owned() }),
         Err(TryLockError::Error(error)) => Err(io_error("locking", &path)(error)),
     }

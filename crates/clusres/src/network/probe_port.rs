@@ -48,6 +48,8 @@ fn accept_loop(listener: &TcpListener, is_closed: &AtomicBool) {
     loop {
         let accepted = listener.accept();
         if is_closed.load(Ordering::SeqCst) {
+            // A program that is just being started has a copy of the socket, which would keep the port open.
+            let _ = rustix::net::shutdown(listener, rustix::net::Shutdown::Both);
             return;
         }
         if accepted.is_err() {
