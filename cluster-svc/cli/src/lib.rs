@@ -325,9 +325,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Dashboard => commands::token::dashboard(session).await,
         Command::Token { curl, verb } => commands::token::run(session, curl, verb).await,
         Command::Stop => commands::lab::stop_cluster(session).await,
-        Command::UpdateFunctionalLevel { what_if } => {
-            commands::cluster_wide::update_functional_level(session, what_if).await
-        }
+        Command::UpdateFunctionalLevel => commands::cluster_wide::update_functional_level(session).await,
         Command::RotateSecret { leave_out } => commands::token::rotate_secret(session, leave_out).await,
         Command::Start(_) => commands::lab::start_cluster(session).await,
         Command::Dll(args::Dll::Findings) => dll::findings::findings(session).await,

@@ -42,6 +42,8 @@ pub enum LabError {
     ListenAt { address: std::net::SocketAddr, error: io::Error },
     #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
     NotALab(PathBuf),
+    #[error(transparent)]
+    OtherVersion(cluster_node::store::identity::IdentityError),
     #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]
     FolderGone(PathBuf),
     #[error(

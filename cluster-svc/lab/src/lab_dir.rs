@@ -14,7 +14,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use cluster_node::security::certificate_authority;
-use cluster_node::store::identity::Identity;
+use cluster_node::store::identity::{self, Identity};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
@@ -86,8 +86,8 @@ impl LabDir {
     /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in it.
     ///
     /// # Errors
-    /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] when the folder holds something
-    /// else; nothing was touched. [`LabError::Directory`].
+    /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] or [`LabError::OtherVersion`] when
+    /// the folder holds something else; nothing was touched. [`LabError::Directory`].
     pub(super) async fn acquire(requested: Option<&Path>) -> Result<LabDir, LabError> {
         let temp_error = |error| LabError::Directory { path: std::env::temp_dir(), error };
         let temp_dir = ScratchDir::for_programs("wolfden-nodes-").map_err(temp_error)?;
@@ -104,6 +104,9 @@ impl LabDir {
         };
 
         let io_error = |error| LabError::Directory { path: path.clone(), error };
+        for node in node_list::node_folders(&path) {
+            identity::check_format(&node).map_err(LabError::OtherVersion)?;
+        }
         let is_new = !path.exists();
         if !is_new && !is_empty(&path).map_err(io_error)? && !is_lab(&path) {
             return Err(LabError::NotALab(path));

@@ -97,11 +97,10 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
     if !has_group("Web") {
         create_web_group(lab).await?;
     }
-    // A demo folder from 0.1.0 has these two roles under their former names.
-    if !has_group("Backup") && !has_group("Script") {
+    if !has_group("Backup") {
         create_script_group(lab).await?;
     }
-    if !has_group("Reports") && !has_group("Hello") {
+    if !has_group("Reports") {
         match find_built_library(HELLO_LIBRARY) {
             Some(library) => create_hello_group(lab, &library).await?,
             None => remarks.push("To add the Reports role, run `cargo build -p hello-resource` first.".to_owned()),

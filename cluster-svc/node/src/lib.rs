@@ -8,6 +8,7 @@
 //! | `event_loop` | the task that owns the engine |
 //! | `node_handle` | how clients query the node and submit commands |
 //! | `clock` | the only reader of a clock |
+//! | `format` | the version of stores and messages |
 //! | `store` | the journal and the identity file; detects copies; replaces, forces and repairs a store |
 //! | `net` | connections between nodes, their wire format, and joining |
 //! | `security` | the cluster secret and its rotation, certificates, TLS, tokens, encryption for resource libraries |
@@ -29,6 +30,7 @@ pub mod arbitration_record;
 pub mod blob;
 pub mod clock;
 pub mod event_loop;
+pub mod format;
 pub mod library_file;
 pub mod lifecycle;
 pub mod log;

@@ -25,7 +25,7 @@ use std::time::Duration;
 use clusreg::store::StoreError;
 use cluster_api::Millis;
 use cluster_engine::replica::{RaftSnapshot, StoredState, StoredStateError, VoterId, Write};
-use cluster_engine::state::{ClusterState, FunctionalLevel};
+use cluster_engine::state::ClusterState;
 use tokio::sync::{oneshot, watch};
 
 use super::clock::Clock;
@@ -33,6 +33,7 @@ use super::log::LogWriter;
 use super::store::identity::Identity;
 use super::store::journal::Journal;
 use super::store::registry_export::{ExportSource, RegistryExporter};
+use crate::format::OtherFormat;
 
 /// How many writes may wait for the disk before the node takes no more events. A leader sends a follower that
 /// has fallen behind about ten a second, so this is reached only if a flush takes more than a minute.
@@ -52,26 +53,8 @@ pub enum NodeStoreError {
     /// The journal is readable, but its log, snapshot and hard state contradict each other.
     #[error("the store in {folder} is damaged: {error}")]
     Damaged { folder: PathBuf, error: StoredStateError },
-    /// A newer program wrote it.
-    #[error(
-        "the store in {folder} has {}, and this program knows levels up to {supported}; start the node with \
-         the version of Wolfden that wrote the store, or a newer one",
-        .found.map_or("a newer format".to_owned(), |level| format!("the functional level {level}"))
-    )]
-    Newer {
-        folder: PathBuf,
-        /// The store's level, if it can be determined.
-        found: Option<FunctionalLevel>,
-        /// The level of this program.
-        supported: FunctionalLevel,
-    },
-    /// A build from before release 0.1.0 wrote it.
-    #[error(
-        "the store in {folder} has a format from before Wolfden 0.1.0, which this program does not read. To carry its \
-         configuration over, start the cluster with the build that wrote it and run `cluster export FILE`; then form a new \
-         cluster with this program in new folders and run `cluster apply FILE`"
-    )]
-    Obsolete { folder: PathBuf },
+    #[error("the store in {folder} {format}")]
+    OtherFormat { folder: PathBuf, format: OtherFormat },
     /// It belongs to somebody else, or was emptied.
     #[error("the store in {folder} {found}, but this node's store is {expected}")]
     WrongOwner {
@@ -102,7 +85,7 @@ impl NodeStoreError {
             NodeStoreError::Store(error) => {
                 matches!(error, StoreError::Damaged { .. })
             }
-            NodeStoreError::Newer { .. } | NodeStoreError::Obsolete { .. } => false,
+            NodeStoreError::OtherFormat { .. } => false,
             NodeStoreError::Damaged { .. } | NodeStoreError::WrongOwner { .. } => true,
         }
     }
@@ -139,9 +122,8 @@ impl StoreFile {
         if !folder.exists() {
             return Err(wrong_owner(OwnerMismatch::Missing));
         }
-        if journal::has_obsolete_format(folder) {
-            return Err(NodeStoreError::Obsolete { folder: folder.to_owned() });
-        }
+        journal::check_format(folder)
+            .map_err(|format| NodeStoreError::OtherFormat { folder: folder.to_owned(), format })?;
         let mut opened = Journal::open(folder);
         // The previous holder may have forked a child, which keeps the lock until it calls exec.
         for _ in 0..LOCK_RETRIES {

@@ -1,8 +1,6 @@
-//! Log, store and wire formats, compared with every released functional level.
+//! The log, store and wire formats, compared with those recorded for the current format version.
 //!
-//! The encoding is positional, so a level's formats are frozen: a variant keeps its index and fields, a struct its
-//! fields. Additions are appended to an enum and belong to a new level. UPDATE_EXPECT=1 records the formats of a new
-//! level, and never replaces a record.
+//! After raising the version, run this test with UPDATE_EXPECT=1 to record them again.
 
 use std::path::PathBuf;
 
@@ -13,16 +11,19 @@ use cluster_api::{
     TypeRef, Witness,
 };
 use cluster_engine::quorum::Model;
-use cluster_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, Write};
+use cluster_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, VoterId, Write};
 use cluster_engine::state::{
-    ClusterState, Command, CommandOutput, DrainStatus, FunctionalLevel, Group, ImportOutcome, LEVELS, LogBatch,
-    MoveKind, Node, NodeCommand, NodeState, Quorum, Resource, ResourceState, ResourceType, ShutdownState,
+    ClusterState, Command, CommandOutput, DrainStatus, Group, ImportOutcome, LogBatch, MoveKind, Node, NodeCommand,
+    NodeState, Quorum, Resource, ResourceState, ResourceType, ShutdownState,
 };
 use cluster_engine::{
     ArbitrationStep, Change, Component, DeviceRecord, Notice, PeerBody, PeerMessage, ProcessState, Reach, Subject,
 };
+use cluster_node::format;
 use cluster_node::net::start_request::{StartMode, StartOutcome};
 use cluster_node::net::wire::{Frame, HandshakeRequest, HandshakeResponse};
+use cluster_node::store::StoreFile;
+use cluster_node::store::identity::Identity;
 use serde::{Deserialize, Deserializer};
 use serde_reflection::{ContainerFormat, Registry, Samples, Tracer, TracerConfig};
 
@@ -108,6 +109,7 @@ fn current_formats() -> Vec<String> {
         MonitorKey,
         Reach,
         Frame,
+        Identity,
     ];
     format_lines(&formats)
 }
@@ -126,36 +128,31 @@ fn format_lines(registry: &Registry) -> Vec<String> {
     lines
 }
 
-/// Bytes and a sequence of `u8` have the same encoding.
-fn normalize(line: &str) -> String {
-    line.replace("Seq(U8)", "Bytes")
-}
-
-fn level_file(level: FunctionalLevel) -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/fixtures/formats-level-{level}.txt"))
+/// The bytes of a journal with an empty log, which show its header and framing.
+fn empty_journal() -> String {
+    let folder = tempfile::tempdir().expect("temp dir");
+    StoreFile::create(folder.path(), VoterId(1), &StoredState::default()).expect("the store can be created");
+    let bytes = std::fs::read(folder.path().join("journal")).expect("the file is readable");
+    hex::encode(bytes).trim_end_matches("00").to_owned()
 }
 
 #[test]
-fn formats_of_released_levels_are_unchanged() {
-    let current = current_formats();
-    if std::env::var_os("UPDATE_EXPECT").is_some() && !level_file(FunctionalLevel::SUPPORTED).exists() {
-        std::fs::write(level_file(FunctionalLevel::SUPPORTED), current.join("\n") + "\n").expect("written");
+fn each_format_change_and_each_release_raises_the_format_version() {
+    let heading = format!("Wolfden {}, format {}", env!("CARGO_PKG_VERSION"), format::VERSION);
+    let current = format!("{heading}\n{}\njournal: {}\n", current_formats().join("\n"), empty_journal());
+
+    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/formats.txt");
+    let recorded = std::fs::read_to_string(&path).expect("the file is readable");
+    if current == recorded {
+        return;
     }
-    for release in LEVELS {
-        let path = level_file(release.level);
-        let recorded = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        let recorded: Vec<&str> = recorded.lines().collect();
-        let is_same = |new: &String, line: &str| normalize(new) == normalize(line);
-        let missing: Vec<&&str> =
-            recorded.iter().filter(|line| !current.iter().any(|new| is_same(new, line))).collect();
-        assert!(missing.is_empty(), "level {} had these, and they must stay:\n{missing:#?}", release.level);
-        let count = |prefix: &str| recorded.iter().filter(|line| line.starts_with(prefix)).count();
-        let in_levels = (release.operations as usize, release.node_commands as usize);
-        assert_eq!((count("Operation "), count("NodeCommand ")), in_levels, "level {} in LEVELS", release.level);
-        if release.level == FunctionalLevel::SUPPORTED {
-            let new: Vec<&String> =
-                current.iter().filter(|new| !recorded.iter().any(|line| is_same(new, line))).collect();
-            assert!(new.is_empty(), "these are new, and need a new level in LEVELS:\n{new:#?}");
-        }
-    }
+
+    let recorded_version = recorded.lines().next().and_then(|heading| heading.rsplit(' ').next()?.parse::<u32>().ok());
+    let difference = recorded.lines().zip(current.lines()).find(|(old, new)| old != new);
+    assert!(
+        format::VERSION > recorded_version.expect("the heading ends with the version"),
+        "raise format::VERSION, because this has changed: {difference:#?}"
+    );
+    assert!(std::env::var_os("UPDATE_EXPECT").is_some(), "record the new version's formats with UPDATE_EXPECT=1");
+    std::fs::write(path, current).expect("the file can be written");
 }

@@ -1,7 +1,7 @@
-//! How a node of 0.1.0 proves that it is a member, and what it derives from the cluster secret.
+//! How a node proves that it is a member, and what it derives from the cluster secret.
 //!
 //! Two nodes of one build agree whatever they compute. So the bytes here are written by hand, and the derived values
-//! were computed with Python's `hmac` and `cryptography`. They must never change.
+//! were computed with Python's `hmac` and `cryptography`. A change needs a new format version.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::quorum::harness::Harness;
 use crate::support::runtime;
 
-const WIRE_VERSION: u8 = 6;
+const WIRE_VERSION: u8 = cluster_node::format::VERSION as u8;
 const CALLER: u8 = 0;
 const LISTENER: u8 = 1;
 /// `HandshakeRequest::Start`, for any node, in the normal mode.
@@ -28,7 +28,7 @@ const START_REQUEST: [u8; 3] = [2, 0, 0];
 const START_RESPONSE: [u8; 5] = [4, 2, b'n', b'1', 1];
 
 #[test]
-fn node_answers_a_caller_of_the_first_release() {
+fn node_answers_a_caller_of_its_own_version_only() {
     let harness = Harness::new();
     let node = harness.form("n1");
     let secret = Secret::parse(harness.identity("n1")["secret"].as_str().expect("a text")).expect("a secret");
@@ -46,11 +46,17 @@ fn node_answers_a_caller_of_the_first_release() {
 
         let request = [with_length(&START_REQUEST), proof(&secret, CALLER, &transcript, &START_REQUEST)].concat();
         assert_eq!(exchange(&mut connection, &request).await, START_RESPONSE);
+
+        // Another version learns this node's version, so that it can explain the refusal.
+        let mut connection = Connection::connect(&node.ready.peer, &tls).await.expect("a member can connect");
+        let opening = [&[WIRE_VERSION - 1][..], &[7; 16]].concat();
+        assert_eq!(exchange(&mut connection, &opening).await[0], WIRE_VERSION);
+        assert!(connection.read_u8().await.is_err());
     });
 }
 
 #[test]
-fn secret_gives_the_authority_tokens_and_keys_of_the_first_release() {
+fn secret_gives_the_expected_authority_tokens_and_keys() {
     let secret = Secret::parse("a secret of 0.1.0").expect("a secret");
     assert_eq!(secret.fingerprint(), "6ada47b49277da6a00df448ef1b1f812");
 

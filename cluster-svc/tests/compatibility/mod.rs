@@ -1,4 +1,5 @@
-//! What nodes of different releases must agree on. Their stores are tried in `quorum::upgrade`.
+//! A format changes only together with its version, and other versions are refused.
 
 mod formats;
 mod handshake;
+mod other_versions;

@@ -8,9 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_engine::state::FunctionalLevel;
 use cluster_node::lifecycle::process_files;
-use cluster_node::lifecycle::start::LEVEL_VARIABLE;
 use cluster_node::net::lab_endpoints::{CUT_PATH, STORAGE_PATH};
 use cluster_node::security::api_token::Token;
 use cluster_server::startup::ReadyLine;
@@ -108,31 +106,9 @@ impl Harness {
         StartingNode { name: name.to_owned(), dir, child: Some(child) }
     }
 
-    /// Starts a node that reports `level` as its highest functional level.
-    pub(crate) fn start_at_level(&self, level: FunctionalLevel, name: &str, args: &[&str]) -> Node {
-        let dir = self.dir(name);
-        let child = Harness::command(&dir, name, args)
-            .env(LEVEL_VARIABLE, level.to_string())
-            .spawn()
-            .expect("the command can be started");
-        StartingNode { name: name.to_owned(), dir, child: Some(child) }.wait_ready()
-    }
-
     /// Starts a service that must fail to start, and returns its stderr.
     pub(crate) fn start_failing(&self, dir: &Path, name: &str, args: &[&str]) -> String {
-        self.start_failing_at_level(FunctionalLevel::SUPPORTED, dir, name, args)
-    }
-
-    /// Like `start_failing`, with `level` as the highest functional level.
-    pub(crate) fn start_failing_at_level(
-        &self,
-        level: FunctionalLevel,
-        dir: &Path,
-        name: &str,
-        args: &[&str],
-    ) -> String {
-        let mut command = Harness::command(dir, name, args);
-        let mut child = command.env(LEVEL_VARIABLE, level.to_string()).spawn().expect("the command can be started");
+        let mut child = Harness::command(dir, name, args).spawn().expect("the command can be started");
         // Keep stdin open: at its end the service would stop before printing the error.
         let _input = child.stdin.take();
         let output = child.wait_with_output().expect("the child process can be awaited");
@@ -309,18 +285,6 @@ impl Node {
         for process in process_files::live_processes(&self.dir.join("run")) {
             process.signal(signal);
         }
-    }
-
-    /// Stops the service gracefully and waits for it. A signal would stop the whole cluster, as the end of a lab does.
-    pub(crate) async fn stop(mut self) {
-        self.change(Method::POST, &format!("/nodes/{}/stop", self.name), json!({})).await;
-        // Waiting would close its input first, and that ends the whole cluster.
-        let _input = self.child.stdin.take();
-        assert!(
-            self.child.wait().expect("the child process can be awaited").success(),
-            "{} did not exit cleanly",
-            self.name
-        );
     }
 
     /// Kills all processes of the node at once, as in a power failure.

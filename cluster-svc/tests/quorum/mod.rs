@@ -5,7 +5,6 @@
 mod backups;
 pub(crate) mod harness;
 mod unauthenticated_peers;
-mod upgrade;
 
 use cluster_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
 use harness::{DETECTION_TIME, Harness, TIMEOUT};

@@ -16,15 +16,13 @@ use crate::{Guid, NodeId, rpc};
 ///
 /// The `id` of a new object is drawn by whoever submits the operation to the engine, which has no source of randomness;
 /// a client of the service sends [`Guid::NIL`].
-///
-/// Variants are encoded by position. One that is added after release 0.1.0 goes at the end, with a new functional level.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
     // ---- the cluster ----
     /// Stop-Cluster: every group goes offline on its owner, then all services stop. The next start begins where this ends.
     StopCluster,
-    /// ClusterUpgradeFunctionalLevel: to the highest all nodes support. A dry run without `perform`.
-    UpdateLevel { perform: bool },
+    /// ClusterUpgradeFunctionalLevel: all nodes emulate one version of Windows, so this only checks that they are up.
+    UpdateLevel,
     /// SetClusterQuorumResource. No `resource`: node majority. `kind` is what the resource's library says it is; a client
     /// of the service sends `None`, and the service asks. `size` is MaxQuorumLogSize, which also selects the model.
     SetQuorum { resource: Option<ResourceRef>, kind: Option<Witness>, size: u32, path: String },
@@ -115,7 +113,7 @@ pub enum Operation {
     /// match it, and anything extra is deleted.
     Import { text: Batch, exact: bool },
 
-    // ---- since functional level 4 ----
+    // ---- shared volumes ----
     /// AddResourceToClusterSharedVolumes. `volume` names its folder and its group; by default the first free `VolumeN`.
     ShareDisk { resource: ResourceRef, volume: Option<String> },
     /// RemoveResourceFromClusterSharedVolumes.

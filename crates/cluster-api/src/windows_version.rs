@@ -66,6 +66,17 @@ impl WindowsVersion {
         }
     }
 
+    /// `NodeLowestVersion`: the cluster version of the previous release. Windows Server 2012 is build 9200.
+    #[must_use]
+    pub const fn lowest_cluster_version(self) -> u32 {
+        match self {
+            Self::Server2012R2 => 0x0007_23F0,
+            Self::Server2016 => Self::Server2012R2.cluster_version(),
+            Self::Server2019 => Self::Server2016.cluster_version(),
+            Self::Server2022 => Self::Server2019.cluster_version(),
+        }
+    }
+
     /// `ClusterFunctionalLevel`.
     #[must_use]
     pub const fn functional_level(self) -> u32 {

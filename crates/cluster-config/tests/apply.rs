@@ -46,6 +46,19 @@ fn document_round_trips_through_a_cluster() {
 }
 
 #[test]
+fn export_of_every_release_still_applies() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
+    for entry in std::fs::read_dir(folder).expect("the folder is readable") {
+        let text = std::fs::read_to_string(entry.expect("an entry").path()).expect("the file is readable");
+        let mut state = cluster("nodes = [{ name = 'n1' }, { name = 'n2' }, { name = 'n3' }]");
+        converge(&mut state, &parse(&text), false);
+
+        assert_eq!(state.quorum_resource().map(|witness| witness.config.name.as_str()), Some("Cluster Disk 1"));
+        assert_eq!(state.find_resource("Ledger IP").map(|address| address.state), Some(ResourceState::Online));
+    }
+}
+
+#[test]
 fn export_applied_to_another_cluster_exports_the_same_text() {
     let source = export(&cluster(SHOP));
     let mut target = cluster(EMPTY);

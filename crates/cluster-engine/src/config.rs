@@ -3,7 +3,6 @@
 use cluster_api::NodeId;
 
 use crate::replica::{Sabotage, VoterId};
-use crate::state::FunctionalLevel;
 use crate::{Lineage, SharedApplyCache};
 
 /// The identity and start-up options of an engine.
@@ -20,8 +19,6 @@ pub struct EngineConfig {
     pub interfaces: Vec<String>,
     /// The program version, for display.
     pub version: String,
-    /// The highest level that the program supports: [`FunctionalLevel::SUPPORTED`], except in upgrade tests.
-    pub level: FunctionalLevel,
     /// Seeds the election timeouts; the same on all nodes of a cluster.
     pub seed: u64,
     /// The lineage of its store.

@@ -150,8 +150,8 @@ impl Context {
         matches!(self.apply_mode, ApplyMode::Traced)
     }
 
-    /// Applies a committed entry. If the entry or the resulting functional level is too new for this program, drops the
-    /// state and returns `None`. `prepared` is the entry's result, if another thread has computed it.
+    /// Applies a committed entry. If the entry is unreadable, drops the state and returns `None`.
+    /// `prepared` is the entry's result, if another thread has computed it.
     pub(crate) fn apply(
         &mut self,
         index: u64,
@@ -176,7 +176,7 @@ impl Context {
         if self.config.sabotage.stale_cache_at == Some(index) {
             Arc::make_mut(&mut Arc::make_mut(state).config).log_controls ^= true;
         }
-        let Some(applied) = applied.filter(|_| state.level <= self.config.level) else {
+        let Some(applied) = applied else {
             self.state = None;
             return None;
         };
@@ -187,14 +187,13 @@ impl Context {
         Some(applied)
     }
 
-    /// Replaces the state with a serialized one. If that is too new for this program, drops the state and returns false.
+    /// Replaces the state with a serialized one. If that is unreadable, drops the state and returns false.
     pub(crate) fn restore(&mut self, data: &Bytes) -> bool {
         let read = || ClusterState::from_bytes(data).ok();
-        let state: Option<Arc<ClusterState>> = match &self.apply_mode {
+        self.state = match &self.apply_mode {
             ApplyMode::Normal | ApplyMode::Traced => read().map(Arc::new),
             ApplyMode::Shared(cache) => cache.decode(data, read),
         };
-        self.state = state.filter(|state| state.level <= self.config.level);
         let Some(state) = &self.state else { return false };
         self.stamp_applied_at = self.now;
         self.voter_index.refresh(state);

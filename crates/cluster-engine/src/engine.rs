@@ -741,7 +741,7 @@ impl Engine {
             self.membership.on_vote_change(index);
         }
         let prepared = self.prepared.take(index, term, &payload);
-        let Some(applied) = self.cx.apply(index, payload, prepared) else { return self.stop_outdated() };
+        let Some(applied) = self.cx.apply(index, payload, prepared) else { return self.stop_on_unreadable_log() };
         let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } = &*applied;
         self.out.extend(updates.iter().cloned().map(Effect::Updated));
         self.out.extend(notices.iter().cloned().map(Effect::Notice));
@@ -767,7 +767,7 @@ impl Engine {
         }
         let before = self.has_state().then(|| self.snapshot());
         if !self.cx.restore(data) {
-            return self.stop_outdated();
+            return self.stop_on_unreadable_log();
         }
         if let Some(before) = before {
             self.out.push(Effect::Updated(Arc::new(Update::new(before, self.snapshot(), &[]))));
@@ -784,12 +784,9 @@ impl Engine {
         }
     }
 
-    /// Stops the service, because the cluster's functional level is above what this program supports.
-    fn stop_outdated(&mut self) {
-        let text = format!(
-            "the cluster has a higher functional level than this program knows ({}); install the version that the other nodes run",
-            self.config().level
-        );
+    /// Stops the service, because skipping an entry would make this node's state differ from the others'.
+    fn stop_on_unreadable_log(&mut self) {
+        let text = "the replicated log cannot be read; run the same build of Wolfden on every node".to_owned();
         self.out.log(&self.cx, Level::Error, Component::Cs, format!("The Cluster service ends: {text}."));
         self.out.push(Effect::Fatal(text));
         self.out.push(Effect::Stopped);

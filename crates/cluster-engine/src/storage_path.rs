@@ -2,7 +2,7 @@
 
 use crate::consensus::proposals::PendingRequests;
 use crate::context::Context;
-use crate::state::{Command, FunctionalLevel, NodeCommand};
+use crate::state::{Command, NodeCommand};
 
 #[derive(Default)]
 pub(crate) struct StoragePath {
@@ -21,9 +21,7 @@ impl StoragePath {
         self.request.take_if(|sequence| !requests.is_pending(*sequence));
         if self.request.is_none() && state.has_disk_connectivity(node) == self.is_cut {
             let command = Command::Node(NodeCommand::SetDiskConnectivity { node, is_connected: !self.is_cut });
-            if FunctionalLevel::required_for(&command) <= state.level {
-                self.request = Some(requests.add(command));
-            }
+            self.request = Some(requests.add(command));
         }
     }
 }

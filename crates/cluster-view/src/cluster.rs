@@ -58,7 +58,7 @@ pub struct ClusterView {
     pub version: String,
     /// The version of Windows Server that is emulated: `2012R2`, `2016`, `2019` or `2022`.
     pub windows_version: String,
-    /// The level that every node must support (ClusterUpgradeVersion).
+    /// ClusterFunctionalLevel of the emulated version of Windows.
     pub functional_level: u32,
     /// Common properties that are set.
     pub properties: BTreeMap<String, Value>,
@@ -89,7 +89,7 @@ impl ClusterView {
             lab: node_info.lab,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             windows_version: state.config.windows.name().to_owned(),
-            functional_level: state.level.0,
+            functional_level: state.config.windows.functional_level(),
             properties: stored_properties(state),
         }
     }

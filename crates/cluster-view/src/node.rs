@@ -35,8 +35,6 @@ pub struct NodeView {
     pub drain_status: String,
     /// The software version it last started; null if unknown.
     pub version: Option<String>,
-    /// The highest functional level it supports.
-    pub functional_level: u32,
     /// The process id of its service; null if unknown.
     pub process_id: Option<u32>,
     /// Where its service listens for other nodes.
@@ -79,7 +77,6 @@ impl NodeView {
             needs_prevent_quorum: needs_prevent_quorum(state, node),
             drain_status: drain_status_name(node.drain).to_owned(),
             version: node.program_version.clone(),
-            functional_level: node.supported_level.0,
             process_id: peer.and_then(|p| p.process_id),
             address: node.config.address.clone(),
             api_address: peer.and_then(|p| p.api_address.clone()),

@@ -24,15 +24,6 @@ pub struct NewDiskResource {
     pub name: Option<String>,
 }
 
-/// The body of Update-ClusterFunctionalLevel.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
-pub struct UpdateLevel {
-    /// Only check whether it is possible.
-    pub what_if: bool,
-}
-
 /// A rotation request.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

@@ -182,9 +182,9 @@ exports! {
 
     notes "progress is not reported, because the operation has only one step"
     fn ClusterUpgradeFunctionalLevel(
-        cluster: HCLUSTER, perform: BOOL, _progress: PCLUSTER_UPGRADE_PROGRESS_CALLBACK, _argument: *const std::ffi::c_void
+        cluster: HCLUSTER, _perform: BOOL, _progress: PCLUSTER_UPGRADE_PROGRESS_CALLBACK, _argument: *const std::ffi::c_void
     ) -> Code {
-        handles::cluster(cluster)?.execute(Operation::UpdateLevel { perform: perform != 0 }, String::new()).map(drop)
+        handles::cluster(cluster)?.execute(Operation::UpdateLevel, String::new()).map(drop)
     }
 
     notes "the handler is stored and returned, but never called"

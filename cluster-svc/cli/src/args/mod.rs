@@ -246,12 +246,8 @@ pub enum Command {
     },
     /// Take all groups offline and stop the cluster
     Stop,
-    /// Raise the functional level after upgrading all nodes
-    UpdateFunctionalLevel {
-        /// Check whether the functional level can be raised, but do not raise it
-        #[arg(long)]
-        what_if: bool,
-    },
+    /// Check that the functional level matches the emulated version of Windows
+    UpdateFunctionalLevel,
     /// Replace the secret of a multi-machine cluster
     ///
     /// After the secret is replaced, evicted machines can no longer connect. The cluster also rejects tokens and

@@ -1,23 +1,15 @@
 //! `cluster names` and `cluster update-functional-level`.
 
 use anyhow::Result;
-use cluster_view::request::UpdateLevel;
 
 use crate::output;
 use crate::session::Session;
 
 /// Update-ClusterFunctionalLevel.
-pub(crate) async fn update_functional_level(session: &Session, what_if: bool) -> Result<()> {
-    let accepted = session.client.update_functional_level(&UpdateLevel { what_if }).await?;
+pub(crate) async fn update_functional_level(session: &Session) -> Result<()> {
+    let accepted = session.client.update_functional_level().await?;
     let cluster = session.client.cluster().await?;
-    session.print(&accepted, || {
-        let level = cluster.functional_level;
-        if what_if {
-            format!("The update is possible. The functional level is {level}.\n")
-        } else {
-            format!("The functional level is {level}.\n")
-        }
-    })
+    session.print(&accepted, || format!("The functional level is already {}.\n", cluster.functional_level))
 }
 
 pub(crate) async fn list_network_names(session: &Session) -> Result<()> {

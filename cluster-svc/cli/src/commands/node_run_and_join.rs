@@ -242,7 +242,7 @@ pub(super) fn node_dir(options: &Folder) -> Result<PathBuf> {
 
 pub(super) fn load_identity(dir: &std::path::Path) -> Result<Option<Identity>> {
     Identity::load(dir).map_err(|error| match error {
-        IdentityError::Io { .. } => usage_error(format!("{error}.")),
+        IdentityError::Io { .. } | IdentityError::OtherFormat { .. } => usage_error(format!("{error}.")),
         IdentityError::Damaged { .. } => usage_error(format!(
             "{error}. To rejoin, run `cluster node token` on a member, then run `cluster node join TOKEN --rebuild \
              --listen ADDRESS` here."

@@ -37,7 +37,7 @@ pub(super) fn format_screen(
     resources: &[ResourceView],
 ) -> String {
     let state = |state: &str| if is_current(cluster) { state.to_owned() } else { format!("was {state}") };
-    let header = format_header(cluster) + &upgrade_hint(cluster, nodes);
+    let header = format_header(cluster);
     [header, nodes_table(nodes, state), groups_table(groups, resources, state)].join("\n")
 }
 
@@ -52,22 +52,6 @@ fn format_header(cluster: &ClusterView) -> String {
         format!("NO QUORUM; showing the last state known to {}", cluster.answered_by)
     };
     format!("Cluster {}: {quorum}. Answered by {}.\n", cluster.name, cluster.answered_by)
-}
-
-/// The next step of a rolling upgrade, if some nodes support a higher functional level than the cluster's.
-fn upgrade_hint(cluster: &ClusterView, nodes: &[NodeView]) -> String {
-    let level = cluster.functional_level;
-    let (newer, older): (Vec<&NodeView>, Vec<&NodeView>) = nodes.iter().partition(|n| n.functional_level > level);
-    if newer.is_empty() {
-        return String::new();
-    }
-    let next_step = if older.is_empty() {
-        "once you no longer need to roll back, run: cluster update-functional-level".to_owned()
-    } else {
-        let names: Vec<&str> = older.iter().map(|n| n.name.as_str()).collect();
-        format!("still to be upgraded: {}", names.join(", "))
-    };
-    format!("Functional level {level}, but nodes are running a newer version; {next_step}.\n")
 }
 
 fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {

@@ -9,9 +9,9 @@ use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
 use cluster_api::{Guid, NodeId, Time};
 use cluster_client::tls::SCHEME;
-use cluster_engine::replica::{EntryBody, LogEntry, ReplicaError, StoredState};
+use cluster_engine::replica::{ReplicaError, StoredState};
 use cluster_engine::state::policy::characteristics;
-use cluster_engine::state::{ClusterState, CoreSpec, FormSpec, FormType, FunctionalLevel, LogBatch};
+use cluster_engine::state::{CoreSpec, FormSpec, FormType};
 use cluster_engine::{Engine, EngineConfig, Lineage};
 use resmon::wine_session::SERVICE_LOCK;
 use tokio::net::TcpListener;
@@ -45,8 +45,6 @@ use crate::witness::{Witness, WitnessConfig};
 
 /// The version that nodes tell each other.
 pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
-/// Overrides the functional level that the program claims to support. Upgrade tests need two versions.
-pub const LEVEL_VARIABLE: &str = "WOLFDEN_FUNCTIONAL_LEVEL";
 /// Types that come with a feature of Windows; a cluster has them when that is installed, or imported with its configuration.
 const OPTIONAL_TYPES: [&str; 2] = ["MSMQ", "MSMQTriggers"];
 /// A new cluster's own address, besides its nodes'.
@@ -71,7 +69,8 @@ const OWN_ENTRIES: [&str; 9] = [
 /// Whether a Cluster service has used this folder. Its identity and its store may be damaged or missing.
 #[must_use]
 pub fn is_node_folder(directory: &Path) -> bool {
-    directory.join("run").join(SERVICE_LOCK).exists() || matches!(Identity::load(directory), Ok(Some(_)))
+    directory.join("run").join(SERVICE_LOCK).exists()
+        || matches!(Identity::load(directory), Ok(Some(_)) | Err(IdentityError::OtherFormat { .. }))
 }
 
 /// Makes `directory` a node's folder, unless it is one already. Unrelated files may be there, as in a home folder.
@@ -331,7 +330,6 @@ pub fn start(
         );
     }
     let (file, stored) = StoreFile::open(&dirs.store, identity.voter)?;
-    check_version(&dirs.store, &stored)?;
     let at = clock.now();
     let config = EngineConfig {
         node: identity.node,
@@ -340,7 +338,6 @@ pub fn start(
         address: identity.address.clone(),
         interfaces: identity.interfaces.clone(),
         version: PROGRAM_VERSION.to_owned(),
-        level: functional_level(),
         seed: identity.seed,
         lineage: identity.lineage,
         forced: identity.forced,
@@ -458,35 +455,14 @@ pub fn start(
     Ok((handle, node.run(inputs, reports, witness_events)))
 }
 
-/// The highest functional level that this program supports.
-#[must_use]
-pub fn functional_level() -> FunctionalLevel {
-    let configured = std::env::var(LEVEL_VARIABLE).ok().and_then(|level| level.parse().ok());
-    configured.map_or(FunctionalLevel::SUPPORTED, FunctionalLevel)
-}
-
-/// Refuses a store that a newer program has written and this one cannot read.
-fn check_version(folder: &Path, stored: &StoredState) -> Result<(), NodeStoreError> {
-    let (snapshot, supported) = (&stored.snapshot.data, functional_level());
-    let state = ClusterState::from_bytes(snapshot).ok();
-    let level = state.as_ref().map(|state| state.level);
-    let is_state_readable = snapshot.is_empty() || level.is_some_and(|level| level <= supported);
-    let is_entry_readable = |entry: &LogEntry| match &entry.body {
-        EntryBody::Data(bytes) => LogBatch::from_bytes(bytes).is_ok(),
-        EntryBody::Empty | EntryBody::Change(_) => true,
-    };
-    if is_state_readable && stored.entries.iter().all(is_entry_readable) {
-        return Ok(());
-    }
-    Err(NodeStoreError::Newer { folder: folder.to_owned(), found: level.filter(|level| *level > supported), supported })
-}
-
 pub(crate) fn new_guid() -> Guid {
     Guid(uuid::Uuid::new_v4().as_u128())
 }
 
 #[cfg(test)]
 mod tests {
+    use cluster_engine::state::ClusterState;
+
     use super::*;
 
     #[test]

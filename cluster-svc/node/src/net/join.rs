@@ -10,12 +10,11 @@ use std::time::Duration;
 
 use cluster_api::codes::win32;
 use cluster_api::{Guid, Refusal, RequestError};
-use cluster_engine::state::{CommandOutput, FunctionalLevel, JoinClaim, NodeCommand, WAIT_SECONDS_FACT};
+use cluster_engine::state::{CommandOutput, JoinClaim, NodeCommand, WAIT_SECONDS_FACT};
 
 use super::peers::PeerContext;
 use super::wire::{HandshakeRequest, HandshakeResponse, Membership};
 use crate::clock::Clock;
-use crate::lifecycle::start::functional_level;
 use crate::node_handle::NodeHandle;
 use crate::security::certificate_authority::VALIDITY;
 use crate::security::cluster_secret::{self, HandshakeError};
@@ -130,6 +129,9 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                         | HandshakeResponse::Start { .. }
                         | HandshakeResponse::ClusterStopped,
                     ) => "it sent an unexpected answer".to_owned(),
+                    Err(error @ HandshakeError::OtherFormat(_)) => {
+                        return Err(JoinError::Refused { sponsor: sponsor.clone(), reason: error.to_string() });
+                    }
                     Err(error) => {
                         *(if error.is_wrong_secret() { &mut wrong_secret } else { &mut unreachable }) += 1;
                         error.to_string()
@@ -157,9 +159,7 @@ async fn request_join(sponsor: &str, request: JoinRequest<'_>, tls: &Tls) -> Res
     let exchange = async {
         let mut connection = Connection::connect(sponsor, tls).await?;
         let JoinRequest { name, address, secrets, claim, former_cluster } = request;
-        let level = functional_level();
-        let join =
-            HandshakeRequest::Join { name: name.to_owned(), address: address.to_owned(), claim, former_cluster, level };
+        let join = HandshakeRequest::Join { name: name.to_owned(), address: address.to_owned(), claim, former_cluster };
         cluster_secret::client_handshake(&mut connection, secrets, &join).await
     };
     let timed_out = || HandshakeError::Io(std::io::ErrorKind::TimedOut.into());
@@ -173,7 +173,6 @@ pub(super) async fn handle_join_request(
     name: String,
     address: String,
     claim: JoinClaim,
-    level: FunctionalLevel,
 ) -> HandshakeResponse {
     let identity = &context.identity;
     let refused = |reason: String, is_temporary| HandshakeResponse::Refused { reason, is_temporary };
@@ -182,12 +181,6 @@ pub(super) async fn handle_join_request(
     }
     if let Err(error) = check_address(&address, &identity.address) {
         return refused(error.to_string(), false);
-    }
-    let node_name = name.clone();
-    if let Ok(Err(refusal)) =
-        handle.read(move |engine, _| engine.state().check_supported_level(&node_name, level)).await
-    {
-        return refused(refusal.to_string(), false);
     }
     let (node, voter) = match handle.submit(NodeCommand::JoinNode { name, address, claim }.into()).await {
         Ok(CommandOutput::Node { node, voter }) => (node, voter),

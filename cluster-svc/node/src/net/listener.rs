@@ -115,14 +115,14 @@ async fn serve(
     }
     let result = match first {
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
-        HandshakeRequest::Join { name, address, claim, former_cluster, level } => {
+        HandshakeRequest::Join { name, address, claim, former_cluster } => {
             let claim = match claim {
                 JoinClaim::Returning { .. } if former_cluster != Some(context.identity.cluster_id()) => {
                     JoinClaim::Returning { voter: None }
                 }
                 JoinClaim::New | JoinClaim::Returning { .. } | JoinClaim::Replacing => claim,
             };
-            let response = join::handle_join_request(&handle, &context, name, address, claim, level).await;
+            let response = join::handle_join_request(&handle, &context, name, address, claim).await;
             send_response(stream, &response).await.map(drop)
         }
         HandshakeRequest::Start(request) => {

@@ -18,16 +18,13 @@ use cluster_api::{Guid, NodeId};
 use cluster_engine::Lineage;
 use cluster_engine::PeerMessage;
 use cluster_engine::replica::VoterId;
-use cluster_engine::state::{FunctionalLevel, JoinClaim};
+use cluster_engine::state::JoinClaim;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::AsyncRead;
 
 use super::start_request::{StartOutcome, StartRequest};
 use crate::security::cluster_secret::Secret;
 
-/// Both sides must use this version. Raising it would prevent rolling upgrades, so a new message is instead appended to
-/// its enum and sent only once the cluster reaches its functional level (`cluster_engine::state::FunctionalLevel`).
-pub const VERSION: u32 = 6;
 /// The largest frame between members, in bytes. It has to hold a snapshot of the whole cluster state.
 pub const MAX_FRAME_BYTES: u32 = 64 << 20;
 /// The largest frame before the first [`Frame`], in bytes. It limits what is read from an unauthenticated peer.
@@ -49,8 +46,6 @@ pub enum HandshakeRequest {
         claim: JoinClaim,
         /// The cluster that its folder belongs to; a voter id in its claim counts only there.
         former_cluster: Option<Guid>,
-        /// The highest functional level that its program supports.
-        level: FunctionalLevel,
     },
     /// An administrator wants a service started.
     Start(StartRequest),
@@ -173,7 +168,6 @@ mod tests {
             address: "127.0.0.1:1".into(),
             claim: JoinClaim::New,
             former_cluster: None,
-            level: FunctionalLevel::SUPPORTED,
         }
     }
 

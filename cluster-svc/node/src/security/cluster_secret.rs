@@ -19,6 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
 use super::secret_rotation::Secrets;
 use super::tls::{self, Connection};
+use crate::format::{self, OtherFormat};
 use crate::net::wire::{self, HandshakeRequest, HandshakeResponse};
 
 /// The environment variable that can pass the cluster secret to a service.
@@ -147,6 +148,8 @@ pub enum HandshakeError {
     /// The listener does not know the secret.
     #[error("the remote endpoint does not know the secret of this cluster; check that the address belongs to a member")]
     WrongSecret,
+    #[error("the other node {0}")]
+    OtherFormat(OtherFormat),
     /// Anything else.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -157,6 +160,7 @@ impl HandshakeError {
     pub(crate) fn is_wrong_secret(&self) -> bool {
         match self {
             HandshakeError::WrongSecret => true,
+            HandshakeError::OtherFormat(_) => false,
             HandshakeError::Io(error) => tls::is_foreign_certificate(error),
         }
     }
@@ -165,7 +169,7 @@ impl HandshakeError {
 impl From<HandshakeError> for io::Error {
     fn from(error: HandshakeError) -> io::Error {
         match error {
-            HandshakeError::WrongSecret => io::Error::other(error.to_string()),
+            HandshakeError::WrongSecret | HandshakeError::OtherFormat(_) => io::Error::other(error.to_string()),
             HandshakeError::Io(error) => error,
         }
     }
@@ -194,12 +198,10 @@ async fn run_client(
     request: &HandshakeRequest,
 ) -> Result<(HandshakeResponse, Secret), HandshakeError> {
     let nonce = new_nonce();
-    send(stream, &ClientNonce { version: wire::VERSION, nonce }).await?;
+    send(stream, &ClientNonce { version: format::VERSION, nonce }).await?;
     let challenge: Challenge = receive(stream).await?;
-    if challenge.version != wire::VERSION {
-        return Err(version_mismatch(challenge.version).into());
-    }
-    let transcript = Transcript { version: wire::VERSION, caller_nonce: nonce, listener_nonce: challenge.nonce };
+    format::check(challenge.version).map_err(HandshakeError::OtherFormat)?;
+    let transcript = Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce: challenge.nonce };
     let mut accepted = secrets.accepted();
     let secret = accepted.find(|secret| transcript.verify(secret, Role::Listener, &[], &challenge.proof));
     let secret = secret.ok_or(HandshakeError::WrongSecret)?;
@@ -229,10 +231,8 @@ async fn run_server(
     let nonce = new_nonce();
     let transcript = Transcript { version: opening.version, caller_nonce: opening.nonce, listener_nonce: nonce };
     let proof = transcript.prove(secret, Role::Listener, &[]);
-    send(stream, &Challenge { version: wire::VERSION, nonce, proof }).await?;
-    if opening.version != wire::VERSION {
-        return Err(version_mismatch(opening.version));
-    }
+    send(stream, &Challenge { version: format::VERSION, nonce, proof }).await?;
+    format::check(opening.version).map_err(HandshakeError::OtherFormat)?;
     let SignedRequest { message, proof } = receive(stream).await?;
     if !transcript.verify(secret, Role::Caller, &message, &proof) {
         return Err(io::Error::other("it does not know the secret of this cluster"));
@@ -253,11 +253,6 @@ fn new_nonce() -> Nonce {
     wolfden_os::random::bytes()
 }
 
-fn version_mismatch(version: u32) -> io::Error {
-    let own_version = wire::VERSION;
-    io::Error::other(format!("it speaks version {version}, this node {own_version}; run the same version everywhere"))
-}
-
 fn timed_out() -> io::Error {
     io::ErrorKind::TimedOut.into()
 }
@@ -273,7 +268,6 @@ mod tests {
             address: "127.0.0.1:1".into(),
             claim: cluster_engine::state::JoinClaim::New,
             former_cluster: None,
-            level: cluster_engine::state::FunctionalLevel::SUPPORTED,
         }
     }
 
@@ -328,12 +322,12 @@ mod tests {
                 let nonce = new_nonce();
                 client_stream
                     .write_all(
-                        &wire::encode(&ClientNonce { version: wire::VERSION, nonce }).expect("within the size limit"),
+                        &wire::encode(&ClientNonce { version: format::VERSION, nonce }).expect("within the size limit"),
                     )
                     .await?;
                 let challenge: Challenge = receive(&mut client_stream).await?;
                 let listener_nonce = challenge.nonce;
-                let transcript = Transcript { version: wire::VERSION, caller_nonce: nonce, listener_nonce };
+                let transcript = Transcript { version: format::VERSION, caller_nonce: nonce, listener_nonce };
                 let message = postcard::to_stdvec(&join_request()).expect("within the size limit");
                 let proof = transcript.prove(&secret, role, &message);
                 let mut signed = SignedRequest { message, proof };

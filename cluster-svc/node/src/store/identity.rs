@@ -15,12 +15,11 @@ use serde::{Deserialize, Serialize};
 use wolfden_os::private_files;
 
 use super::copy_detection::Origin;
+use crate::format::{self, OtherFormat};
 use crate::net::wire::Membership;
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::Secrets;
 
-/// The layout of the file that this version writes, and the only one it reads.
-const FORMAT: u32 = 1;
 /// The name of the file in a node's directory.
 pub const FILE_NAME: &str = "identity.json";
 /// No identity file is longer, in bytes.
@@ -53,22 +52,14 @@ pub struct Identity {
     /// Seeds the election timeouts; the same on all nodes.
     pub seed: u64,
     /// The lineage of its store (reference 07.6, force quorum).
-    #[serde(default)]
     pub lineage: Lineage,
     /// This node forced quorum and so began the lineage.
-    #[serde(default)]
     pub forced: bool,
     /// This identity's store has been created but not yet moved into place (see [`crate::store::replace_store`]).
-    #[serde(default)]
-    #[serde(rename = "is_exchanging")]
     pub is_replacing_store: bool,
     /// Other nodes found that the store was rolled back. It is no longer used, and the node rejoins.
-    #[serde(default)]
-    #[serde(rename = "has_forgotten")]
     pub is_rolled_back: bool,
     /// This folder's location, used to detect copies.
-    #[serde(default)]
-    #[serde(rename = "home")]
     pub origin: Option<Origin>,
     /// Where this node listened last for other nodes.
     pub address: String,
@@ -87,6 +78,12 @@ pub struct Identity {
     pub prevents_quorum_at_next_start: bool,
 }
 
+/// The part of the identity file that all versions share.
+#[derive(Deserialize)]
+struct FileVersion {
+    format: u32,
+}
+
 /// Why the identity cannot be loaded or saved.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
@@ -96,6 +93,8 @@ pub enum IdentityError {
     /// The file exists but is invalid.
     #[error("{path} is damaged ({defect})")]
     Damaged { path: PathBuf, defect: IdentityDefect },
+    #[error("the node in {directory} {format}")]
+    OtherFormat { directory: PathBuf, format: OtherFormat },
 }
 
 /// What is wrong with an identity file.
@@ -105,8 +104,6 @@ pub enum IdentityDefect {
     TooLarge(u64),
     #[error(transparent)]
     Json(serde_json::Error),
-    #[error("its format is of another version")]
-    OtherFormat,
     #[error("the node id is not from 1 to 64")]
     NodeIdOutOfRange,
     #[error("the voter id is 0")]
@@ -125,7 +122,7 @@ impl Identity {
         let mut peers = membership.peers.clone();
         peers.remove(&membership.node);
         Identity {
-            format: FORMAT,
+            format: format::VERSION,
             name,
             node: membership.node,
             voter: membership.voter,
@@ -166,6 +163,13 @@ impl Identity {
             Err(error) => return Err(io_error(error)),
         }
         let text = fs::read(&path).map_err(io_error)?;
+
+        // Another version may have other fields, so its file would look damaged.
+        let version: FileVersion =
+            serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
+        format::check(version.format)
+            .map_err(|format| IdentityError::OtherFormat { directory: directory.to_owned(), format })?;
+
         let identity: Identity = serde_json::from_slice(&text).map_err(|error| damaged(IdentityDefect::Json(error)))?;
         identity.validate().map_err(damaged)?;
         Ok(Some(identity))
@@ -214,13 +218,23 @@ impl Identity {
 
     fn validate(&self) -> Result<(), IdentityDefect> {
         let rules = [
-            (self.format == FORMAT, IdentityDefect::OtherFormat),
             ((1..=64).contains(&self.node.0), IdentityDefect::NodeIdOutOfRange),
             (self.voter.0 != 0, IdentityDefect::ZeroVoterId),
             (self.cluster.parse::<Guid>().is_ok(), IdentityDefect::MalformedClusterId),
             (!self.name.is_empty() && !self.secret.as_str().is_empty(), IdentityDefect::EmptyNameOrSecret),
         ];
         rules.into_iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, defect)| Err(defect))
+    }
+}
+
+/// Refuses a node's folder that another version has written. Call it before changing anything there.
+///
+/// # Errors
+/// Only [`IdentityError::OtherFormat`].
+pub fn check_format(directory: &Path) -> Result<(), IdentityError> {
+    match Identity::load(directory) {
+        Err(error @ IdentityError::OtherFormat { .. }) => Err(error),
+        Ok(_) | Err(IdentityError::Io { .. } | IdentityError::Damaged { .. }) => Ok(()),
     }
 }
 
@@ -318,20 +332,6 @@ mod tests {
     }
 
     #[test]
-    fn file_without_lineage_fields_still_loads() {
-        let folder = tempfile::tempdir().expect("temp dir");
-        let identity = identity();
-        let mut text = serde_json::to_value(&identity).expect("JSON");
-        let fields = text.as_object_mut().expect("an object");
-        for name in ["lineage", "forced", "is_exchanging", "has_forgotten", "home"] {
-            fields.remove(name).expect("written by this version");
-        }
-        fs::write(folder.path().join(FILE_NAME), text.to_string()).expect("written");
-        let expected = Identity { lineage: Lineage::default(), ..identity };
-        assert_eq!(Identity::load(folder.path()).expect("loaded"), Some(expected));
-    }
-
-    #[test]
     fn corrupt_file_gives_an_error_naming_it() {
         let folder = tempfile::tempdir().expect("temp dir");
         let good = identity();
@@ -349,7 +349,6 @@ mod tests {
             change(&mut identity);
             serde_json::to_vec(&identity).expect("JSON")
         };
-        check(&broken(|i| i.format = 2));
         check(&broken(|i| i.node = NodeId(65)));
         check(&broken(|i| i.voter = VoterId(0)));
         check(&broken(|i| i.cluster = "x".into()));

@@ -20,18 +20,14 @@ use cluster_engine::replica::{StoredState, VoterId, Write};
 use serde::{Deserialize, Serialize};
 use wolfden_os::atomic_files::UnlockOnDrop;
 
+use crate::format::{self, OtherFormat};
+
 /// File names: the journal, its replacement while that is written, and the sync marker.
 const JOURNAL_FILE: &str = "journal";
 const NEW_JOURNAL_FILE: &str = "journal.new";
 const MARKER_FILE: &str = "journal.synced";
-/// The first bytes of the file. A new format gets the next digit, and this one must remain readable.
-const MAGIC: &[u8; 17] = b"wolfden journal 2";
-/// The format of builds before release 0.1.0, whose state and commands had another layout.
-const OBSOLETE_MAGIC: &[u8; 17] = b"wolfden journal 1";
-/// The file that marks the still older stores that kept the log in sled.
-const SLED_MARKER_FILE: &str = "store.format";
-/// What the formats have in common.
-const MAGIC_PREFIX: &[u8; 16] = b"wolfden journal ";
+/// The file begins with this text and the format version in decimal.
+const MAGIC_PREFIX: &str = "wolfden journal ";
 /// Space reserved for the header.
 const HEADER_BYTES: usize = 64;
 /// Length and checksum, before each frame.
@@ -201,13 +197,22 @@ impl SyncMarker {
     }
 }
 
-/// Whether the folder holds a store that a build from before release 0.1.0 wrote.
-pub(super) fn has_obsolete_format(folder: &Path) -> bool {
-    let mut magic = [0; OBSOLETE_MAGIC.len()];
-    match File::open(folder.join(JOURNAL_FILE)) {
-        Ok(file) => file.read_exact_at(&mut magic, 0).is_ok() && magic == *OBSOLETE_MAGIC,
-        Err(_) => folder.join(SLED_MARKER_FILE).exists(),
-    }
+/// The first bytes of a journal of this version.
+fn magic() -> Vec<u8> {
+    format!("{MAGIC_PREFIX}{}\n", format::VERSION).into_bytes()
+}
+
+/// Refuses a journal of another version. One without a readable version is left for [`Journal::open`] to report.
+pub(super) fn check_format(folder: &Path) -> Result<(), OtherFormat> {
+    read_format(folder).map_or(Ok(()), format::check)
+}
+
+fn read_format(folder: &Path) -> Option<u32> {
+    let mut header = [0; HEADER_BYTES];
+    File::open(folder.join(JOURNAL_FILE)).ok()?.read_exact_at(&mut header, 0).ok()?;
+    let rest = header.strip_prefix(MAGIC_PREFIX.as_bytes())?;
+    let digits = rest.split(|byte| !byte.is_ascii_digit()).next()?;
+    str::from_utf8(digits).ok()?.parse().ok()
 }
 
 /// Fails if the journal is shorter than the sync marker says was durable.
@@ -295,7 +300,7 @@ fn read_marker(folder: &Path, marker: &File) -> Result<SyncMarker, StoreError> {
 /// Writes a complete journal and atomically replaces the current one with it. Returns the file, its end offset and its
 /// last checksum.
 fn rewrite(folder: &Path, header: Header, stored: &StoredState) -> Result<(File, u64, u32), StoreError> {
-    let mut bytes = MAGIC.to_vec();
+    let mut bytes = magic();
     let header = postcard::to_stdvec(&header).expect("the header is serializable");
     let checksum = crc32fast::hash(&header);
     bytes.extend([&[u8::try_from(header.len()).unwrap_or(0)][..], &header, &checksum.to_le_bytes()].concat());
@@ -345,12 +350,7 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     let length = file.metadata().map_err(io_error("reading", &path))?.len();
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
     file.read_exact_at(&mut bytes, 0).map_err(io_error("reading", &path))?;
-    if bytes.starts_with(MAGIC_PREFIX) && !bytes.starts_with(MAGIC) {
-        let format_name = |format: &[u8]| String::from_utf8_lossy(format).into_owned();
-        let (found, supported) = (format_name(&bytes[..MAGIC.len().min(bytes.len())]), format_name(MAGIC));
-        return Err(StoreError::OtherFormat { folder: folder.to_owned(), found, supported });
-    }
-    let header = bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(MAGIC.as_slice()));
+    let header = bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(magic().as_slice()));
     let (size, rest) = header.and_then(<[u8]>::split_first).ok_or_else(|| damaged("its journal has no header"))?;
     let (header, rest) = rest.split_at_checked(usize::from(*size)).ok_or_else(|| damaged("its header is cut off"))?;
     let checksum = crc32fast::hash(header);

@@ -72,16 +72,17 @@ fn store_of_another_voter_is_refused() {
 }
 
 #[test]
-fn store_of_an_obsolete_format_is_refused_with_advice_and_left_as_it_is() {
-    for (file, content) in [("journal", "wolfden journal 1 and so on"), ("store.format", "wolfden store 1\n")] {
+fn store_of_another_format_is_refused_with_advice_and_left_as_it_is() {
+    for version in [2, crate::format::VERSION * 10] {
         let folder = tempfile::tempdir().expect("temp dir");
-        std::fs::write(folder.path().join(file), content).expect("written");
-        let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err(file);
+        let content = format!("wolfden journal {version:<100}");
+        std::fs::write(folder.path().join("journal"), &content).expect("written");
+        let error = StoreFile::open(folder.path(), VOTER).map(|_| ()).expect_err(&content);
         assert!(!error.is_corruption(), "rebuilding the node would not help");
         let message = error.to_string();
         assert!(message.contains("`cluster export") && message.contains("`cluster apply"), "{message}");
         assert_eq!(std::fs::read_dir(folder.path()).expect("listed").count(), 1);
-        assert_eq!(std::fs::read_to_string(folder.path().join(file)).expect("read"), content);
+        assert_eq!(std::fs::read_to_string(folder.path().join("journal")).expect("read"), content);
     }
 }
 

@@ -21,12 +21,11 @@ use serde::{Deserialize, Serialize};
 
 use super::device::{DeviceError, Observation};
 use crate::blob::Account;
+use crate::format;
 
 const RESERVATION: &str = "reservation";
 const VOTE: &str = "vote";
 const GRACE: &str = "grace";
-/// The first byte of each blob: the version of its format.
-const FORMAT: u8 = 1;
 /// How often a write is tried when other nodes get in between.
 const MAX_WRITE_ATTEMPTS: u32 = 16;
 /// How many voters' stores are kept. A node with an outdated state may host a former voter, and must not displace the present.
@@ -141,8 +140,10 @@ impl CloudDevice {
     fn read<T: Default + DeserializeOwned>(&self, extension: &str) -> Result<(Option<String>, T), DeviceError> {
         let name = self.blob_name(extension)?;
         let Some(blob) = self.account.get(&name)? else { return Ok((None, T::default())) };
-        let content = blob.content.strip_prefix(&[FORMAT]).and_then(|bytes| postcard::from_bytes(bytes).ok());
-        Ok((Some(blob.etag), content.ok_or(DeviceError::DamagedBlob(name))?))
+        let damaged = |_| DeviceError::DamagedBlob(name.clone());
+        let (version, content) = postcard::take_from_bytes(&blob.content).map_err(damaged)?;
+        format::check(version).map_err(|format| DeviceError::OtherFormat { name: name.clone(), format })?;
+        Ok((Some(blob.etag), postcard::from_bytes(content).map_err(damaged)?))
     }
 
     fn write(
@@ -157,7 +158,7 @@ impl CloudDevice {
 }
 
 fn encode(content: &impl Serialize) -> Vec<u8> {
-    postcard::to_extend(content, vec![FORMAT]).expect("a vector takes any data")
+    postcard::to_stdvec(&(format::VERSION, content)).expect("a vector takes any data")
 }
 
 impl CloudStore {
@@ -202,12 +203,13 @@ mod tests {
 
     /// The bytes are written by hand from postcard's specification, and must never change.
     #[test]
-    fn vote_blob_keeps_the_layout_of_the_first_release() {
+    fn vote_blob_keeps_its_layout() {
         let record = DeviceRecord { node: NodeId(2), incarnation: 3, stamp: Time(300), lacks_majority: true };
         let stores = BTreeMap::from([(VoterId(9), StoredState::default())]);
         let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores };
-        let (format_and_epoch, heartbeat, one_voter, empty_store) = ([1, 7], [1, 6, 2, 3, 0xac, 2, 1], [1, 9], [0; 10]);
+        let (format_and_epoch, heartbeat, one_voter, empty_store) =
+            ([format::VERSION as u8, 7], [1, 6, 2, 3, 0xac, 2, 1], [1, 9], [0; 10]);
         let expected = [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..]].concat();
-        assert_eq!(encode(&vote), expected);
+        assert_eq!(encode(&vote), expected, "a new layout needs a new format::VERSION");
     }
 }

@@ -33,6 +33,7 @@ use wolfden_os::atomic_files::{self, publish_new};
 
 use super::location::LocationError;
 use crate::blob::BlobError;
+use crate::format::OtherFormat;
 use crate::store::journal;
 use crate::store::{NodeStoreError, StoreFile};
 
@@ -102,6 +103,8 @@ pub(super) enum DeviceError {
     LeaseLost,
     #[error("the blob {0} is damaged or of a newer version; delete the resource and set the cloud witness again")]
     DamagedBlob(String),
+    #[error("the blob {name} {format}")]
+    OtherFormat { name: String, format: OtherFormat },
     #[error("the cloud witness has no access key in this cluster; set one with `cluster quorum set --cloud-witness`")]
     NoCloudKey,
     #[error("the endpoint `lab` refers to a lab's witness server, but there is none ({0}); specify a URL")]
@@ -496,7 +499,7 @@ fn describe_failure(failure: &NodeStoreError) -> String {
         NodeStoreError::Damaged { folder, error } => {
             format!("the witness's store in {} is damaged: {error}", folder.display())
         }
-        NodeStoreError::Newer { .. } | NodeStoreError::Obsolete { .. } => failure.to_string(),
+        NodeStoreError::OtherFormat { .. } => failure.to_string(),
         NodeStoreError::WrongOwner { folder, found, expected } => {
             format!("the witness's store in {} {found}, not {expected}", folder.display())
         }

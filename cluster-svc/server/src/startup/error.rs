@@ -20,7 +20,7 @@ use cluster_node::net::join::{JoinError, NodeNameError};
 use cluster_node::security::cluster_secret::SECRET_VARIABLE;
 use cluster_node::store::backup::BackupError;
 use cluster_node::store::fork_cluster::ForkError;
-use cluster_node::store::identity::IdentityError;
+use cluster_node::store::identity::{self, IdentityError};
 use tokio::task::JoinError as TaskError;
 
 use super::RunOptions;
@@ -262,6 +262,7 @@ impl ServiceError {
     pub(super) fn log(&self, directory: &Path, launcher: Launcher) {
         let file = directory.join("log").join("cluster.log");
         if is_node_folder(directory)
+            && identity::check_format(directory).is_ok()
             && file.exists()
             && let Ok((log, thread)) = LogWriter::open(&file, Clock::start())
         {

@@ -43,7 +43,7 @@ use cluster_node::security::api_token::Token;
 use cluster_node::security::{api_tls, umask};
 use cluster_node::store::copy_detection::Origin;
 use cluster_node::store::force_quorum;
-use cluster_node::store::identity::{Identity, next_incarnation};
+use cluster_node::store::identity::{self, Identity, next_incarnation};
 use cluster_node::store::replace_store;
 use cluster_node::{LinkFaults, NodeHandle};
 pub use error::{ERROR_PREFIX, EXIT_BAD_DATA};
@@ -311,6 +311,7 @@ struct PreparedService {
 
 /// Locks the node's folder, binds its ports and establishes its identity.
 async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> {
+    identity::check_format(&options.dir)?;
     // A lab creates the folders of its nodes itself.
     if !options.lab {
         claim_node_folder(&options.dir).map_err(ServiceError::at_path(&options.dir))?;

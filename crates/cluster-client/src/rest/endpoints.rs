@@ -9,7 +9,7 @@ use cluster_view::lab::{
 };
 use cluster_view::request::{
     Checkpoint, Control, Dependencies, JsonProperties, Locks, NewGroup, NewResource, NewRule, NewSet, NewType,
-    ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation, SetQuorum, SetValues, Target, UpdateLevel,
+    ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation, SetQuorum, SetValues, Target,
 };
 use cluster_view::trace::{EntryPointFault, FaultsView, HealthCheck, HealthCheckView, TraceView};
 use cluster_view::{
@@ -55,8 +55,8 @@ impl Client {
         self.call(Method::POST, &["cluster", "stop"])
     }
 
-    pub fn update_functional_level(&self, body: &UpdateLevel) -> Call<Accepted> {
-        self.call(Method::POST, &["cluster", "functional-level"]).json(body)
+    pub fn update_functional_level(&self) -> Call<Accepted> {
+        self.call(Method::POST, &["cluster", "functional-level"])
     }
 
     pub fn rotate_secret(&self, body: &Rotation) -> Call<RotationView> {

@@ -91,7 +91,7 @@ impl PendingRequests {
         if is_cut_off {
             return reply(ticket, Err(no_quorum().into()), out);
         }
-        if let Err(refusal) = check_size(&command).and_then(|()| cx.state().check_command_level(&command)) {
+        if let Err(refusal) = check_size(&command) {
             return reply(ticket, Err(refusal.into()), out);
         }
         let deadline = Some(cx.now() + CLIENT_TIMEOUT.min(cx.state().config.reply_timeout));

@@ -477,26 +477,17 @@ pub(crate) fn isolation_period(cx: &Context, monitor: MonitorKey) -> Millis {
     group.filter(|group| group.owner == cx.node()).map_or(Millis(0), |group| cx.state().resilience_period(group))
 }
 
-/// `NodeStarted`, after the reports that have to take effect with it.
+/// `NodeStarted`, after `ClusterStarts` if this node is the first to run.
 fn start_report(contact: Contact<'_>) -> Command {
     let cx = contact.cx;
     let (state, node, incarnation) = (cx.state(), cx.node(), cx.incarnation());
     let (address, version) = (cx.config().address.clone(), cx.config().version.clone());
     let started = Command::Node(NodeCommand::NodeStarted { node, incarnation, address, version });
-    let applied = state.applied;
-    let level = cx.config().level;
-    let level_report =
-        (state.supported_level(node) != level).then_some(Command::Node(NodeCommand::SetSupportedLevel { node, level }));
-    let cluster_start = (!is_any_member_reachable(contact))
-        .then_some(Command::Node(NodeCommand::ClusterStarts { node, seen_index: applied }));
-    let mut commands: Vec<Command> = cluster_start.into_iter().chain(level_report).collect();
-    match commands.is_empty() {
-        true => started,
-        false => {
-            commands.push(started);
-            Command::batch(commands)
-        }
+    if is_any_member_reachable(contact) {
+        return started;
     }
+    let cluster_starts = Command::Node(NodeCommand::ClusterStarts { node, seen_index: state.applied });
+    Command::batch(vec![cluster_starts, started])
 }
 
 /// Whether any reachable incarnation is a member in the state. If none is, the cluster is starting from scratch.

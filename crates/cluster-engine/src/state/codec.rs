@@ -1,8 +1,7 @@
 //! How the state and the entries of the log are serialized.
 //!
-//! The encoding is postcard, which identifies fields and variants by position. The layout of a released functional
-//! level is therefore frozen (`functional_level`), and `cluster-svc/tests/compatibility` and
-//! `tests/state/stored_format.rs` hold it.
+//! The encoding is postcard, which identifies fields and variants by position. Any change to these types therefore
+//! needs a new format version (CONTRIBUTING.md, "Format versions").
 //!
 //! Typed configuration and indexes are rebuilt from the registry when a state is read, so a new field of those needs no
 //! new format: it is marked `serde(skip)`.
@@ -22,7 +21,7 @@ impl ClusterState {
     /// Reads the data of a snapshot.
     ///
     /// # Errors
-    /// When it is damaged, or a later version wrote it.
+    /// When it is damaged, or another version wrote it.
     pub fn from_bytes(bytes: &[u8]) -> Result<ClusterState, postcard::Error> {
         postcard::from_bytes(bytes)
     }
@@ -38,7 +37,7 @@ impl LogBatch {
     /// Reads the data of an entry.
     ///
     /// # Errors
-    /// When it is damaged, or a later version wrote it.
+    /// When it is damaged, or another version wrote it.
     pub fn from_bytes(bytes: &[u8]) -> Result<LogBatch, postcard::Error> {
         postcard::from_bytes(bytes)
     }

@@ -9,7 +9,6 @@ use cluster_api::{Guid, NodeId, Operation, Time};
 use serde::{Deserialize, Serialize};
 
 use super::admin::import::ImportReport;
-use super::functional_level::FunctionalLevel;
 use super::nodes::network_health::LostLink;
 use super::nodes::replacement::JoinClaim;
 use crate::replica::VoterId;
@@ -45,17 +44,12 @@ pub enum Command {
 }
 
 /// A change that only the service of a node proposes.
-///
-/// Variants are encoded by position. One that is added after release 0.1.0 goes at the end, with a new functional level
-/// (`functional_level`).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum NodeCommand {
     // ---- joining and leaving ----
     /// A new node, or a known one that comes with an empty store: gives it an id and a voter id. Only for a node that
     /// is known to be what it says; others come with [`NodeCommand::JoinNode`].
     AddNode { name: String, address: String },
-    /// This node's program now supports this functional level.
-    SetSupportedLevel { node: NodeId, level: FunctionalLevel },
     /// A cold start: the starting node found no live member after applying everything up to `seen_index`.
     ClusterStarts { node: NodeId, seen_index: u64 },
     /// The service of a node is up, with nothing of its earlier incarnation left running.
@@ -117,7 +111,6 @@ pub enum NodeCommand {
     /// A machine asks to join: [`NodeCommand::AddNode`], if its claim to the name holds.
     JoinNode { name: String, address: String, claim: JoinClaim },
 
-    // ---- since functional level 4 ----
     /// Whether this node reaches the disks of shared volumes.
     SetDiskConnectivity { node: NodeId, is_connected: bool },
 }

@@ -98,7 +98,6 @@ impl ClusterState {
             group_names,
             resource_names,
             config,
-            level,
             at,
             applied,
             next_voter,
@@ -126,7 +125,6 @@ impl ClusterState {
             && group_names.eq_since(&other.group_names, earlier.map(|state| &state.group_names))
             && resource_names.eq_since(&other.resource_names, earlier.map(|state| &state.resource_names))
             && *config == other.config
-            && *level == other.level
             && *at == other.at
             && *applied == other.applied
             && *next_voter == other.next_voter

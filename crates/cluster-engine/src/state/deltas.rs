@@ -193,7 +193,7 @@ impl Update {
             let is_new = before.type_notification.as_ref().is_none_or(|old| old.number != raised.number);
             push(Object::ResourceType(raised.type_name.clone()), &[(Delta::TypeNotification, is_new)]);
         }
-        let level = |state: &ClusterState| (state.hive.dword("", "ClusterFunctionalLevel"), state.level);
+        let level = |state: &ClusterState| state.hive.dword("", "ClusterFunctionalLevel");
         let (old, new) = (level(before), level(after));
         let candidates = [
             (Delta::Renamed, before.config.name != after.config.name),

@@ -37,7 +37,7 @@ impl ClusterState {
         self.check_volume_rules(operation)?;
         match operation {
             Operation::StopCluster => Ok(self.stop_cluster(effects)),
-            Operation::UpdateLevel { perform } => self.update_level(*perform, effects),
+            Operation::UpdateLevel => self.update_level(),
             Operation::SetQuorum { resource: None, kind: _, size, path } => self.set_quorum(None, *size, path, effects),
             Operation::SetQuorum { resource: Some(resource), kind, size, path } => {
                 let unknown_kind =
@@ -184,7 +184,6 @@ impl ClusterState {
         match command {
             NodeCommand::AddNode { name, address } => self.add_node(name, address, effects),
             NodeCommand::JoinNode { name, address, claim } => self.join_node(name, address, *claim, effects),
-            NodeCommand::SetSupportedLevel { node, level } => self.set_supported_level(*node, *level),
             NodeCommand::ClusterStarts { node, seen_index: seen } => Ok(self.on_cluster_start(*node, *seen, effects)),
             NodeCommand::NodeStarted { node, incarnation, address, version } => {
                 self.on_node_started(*node, *incarnation, address, version, effects)
@@ -205,9 +204,7 @@ impl ClusterState {
                 self.on_node_returned(*node, *incarnation, running, effects)
             }
             NodeCommand::SetInterfaces { node, addresses } => self.set_interfaces(*node, addresses, effects),
-            NodeCommand::SetDiskConnectivity { node, is_connected } => {
-                self.set_disk_connectivity(*node, *is_connected, effects)
-            }
+            NodeCommand::SetDiskConnectivity { node, is_connected } => self.set_disk_connectivity(*node, *is_connected),
             NodeCommand::LinksChanged { lost } => Ok(self.on_links_changed(lost, effects)),
             NodeCommand::MediaChanged { node, disconnected } => self.on_media_changed(*node, disconnected, effects),
             NodeCommand::WitnessHosted { node, incarnation, voter, epoch } => {

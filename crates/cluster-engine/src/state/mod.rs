@@ -15,7 +15,6 @@
 //! | `timers` | the deadlines in the state |
 //! | `deltas` | what a command changed, for notifications |
 //! | `recent_notices` | the latest notices, replicated with the state |
-//! | `functional_level` | compatibility between versions |
 //! | `time_correction` | correcting cluster time |
 //! | `codec` | how the state and log entries are serialized |
 //! | `panic_containment` | a command that panics is refused |
@@ -32,7 +31,6 @@ mod consistency_check;
 mod deltas;
 mod effects;
 mod execute;
-pub(crate) mod functional_level;
 pub mod model;
 pub(crate) mod nodes;
 mod panic_containment;
@@ -52,7 +50,6 @@ pub use apply::Applied;
 pub use command::{Command, CommandOutput, LogBatch, NodeCommand, Proposal, Removal};
 pub use consistency_check::{CachedItem, Inconsistency};
 pub use deltas::{Delta, Update};
-pub use functional_level::{FunctionalLevel, LEVELS, Release};
 pub use model::cluster_state::{
     ClusterState, DrainCheck, DrainStatus, Group, Move, MoveKind, Node, NodeState, Resource, ResourceState,
     ResourceType, TypeNotification,

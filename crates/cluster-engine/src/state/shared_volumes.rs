@@ -6,7 +6,7 @@
 
 use cluster_api::codes::{events, win32};
 use cluster_api::object::Object;
-use cluster_api::registry::{Batch, Value};
+use cluster_api::registry::Value;
 use cluster_api::{GroupRef, Guid, Level, NodeId, Operation, Refusal, ResourceRef, names};
 
 use super::command::CommandOutput;
@@ -20,10 +20,6 @@ pub const REDIRECTED_ACCESS: &str = "RedirectedAccess";
 const GROUP_TYPE: u32 = 4;
 /// The second type is the simulator's Physical Disk.
 const DISK_TYPES: [&str; 2] = ["Physical Disk", "Simulated Disk"];
-/// A value in a node's key, present while the node reports that it cannot reach the disks.
-const NO_DISK_CONNECTIVITY: &str = "NoDiskConnectivity";
-/// A value in a group's key, present while its disk moves to the node of Available Storage in order to return there.
-const UNSHARING: &str = "Unsharing";
 /// Derives the id of a volume's group from that of its disk.
 const GROUP_ID_MASK: u128 = 0x0C5F_0000 << 96;
 
@@ -96,7 +92,7 @@ impl ClusterState {
     /// Whether a node reaches the disks, as it has last reported. Nodes report only while there are shared volumes.
     #[must_use]
     pub fn has_disk_connectivity(&self, node: NodeId) -> bool {
-        self.hive.dword(&format!("Nodes\\{node}"), NO_DISK_CONNECTIVITY).is_none()
+        self.nodes.get(&node).is_none_or(|node| node.has_disk_connectivity)
     }
 
     /// Whether an administrator has turned redirected access on.
@@ -278,10 +274,16 @@ impl ClusterState {
         match self.return_to_available_storage(id, group, effects) {
             Err(refusal) if refusal.code == win32::ERROR_RESOURCE_ONLINE => {
                 self.move_group(group, Some(self.available_storage()?.owner), effects)?;
-                self.write_hive(Batch::at(format!("Groups\\{group}")).set_value(UNSHARING, Value::dword(1)), effects);
+                self.set_unsharing(group, true);
                 Ok(CommandOutput::Pending)
             }
             result => result,
+        }
+    }
+
+    fn set_unsharing(&mut self, group: Guid, is_unsharing: bool) {
+        if let Some(group) = self.groups.get_mut(&group) {
+            group.is_unsharing = is_unsharing;
         }
     }
 
@@ -313,20 +315,11 @@ impl ClusterState {
         group.ok_or_else(|| Refusal::new(win32::ERROR_GROUP_NOT_FOUND, "The cluster has no Available Storage group."))
     }
 
-    pub(super) fn set_disk_connectivity(
-        &mut self,
-        node: NodeId,
-        is_connected: bool,
-        effects: &mut Effects,
-    ) -> Result<CommandOutput, Refusal> {
+    pub(super) fn set_disk_connectivity(&mut self, node: NodeId, is_connected: bool) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
-        let key = Batch::at(format!("Nodes\\{node}"));
-        let batch = if is_connected {
-            key.delete_value(NO_DISK_CONNECTIVITY)
-        } else {
-            key.set_value(NO_DISK_CONNECTIVITY, Value::dword(1))
-        };
-        self.write_hive(batch, effects);
+        if let Some(node) = self.nodes.get_mut(&node) {
+            node.has_disk_connectivity = is_connected;
+        }
         Ok(CommandOutput::Done)
     }
 }
@@ -363,14 +356,13 @@ impl ClusterState {
     }
 
     fn finish_unsharing(&mut self, id: Guid, effects: &mut Effects) {
-        let key = format!("Groups\\{id}");
         let Some(SharedVolume { group, disk }) = self.shared_volume(id) else { return };
-        if group.moving.is_some() || self.hive.dword(&key, UNSHARING).is_none() {
+        if group.moving.is_some() || !group.is_unsharing {
             return;
         }
         let name = disk.config.name.clone();
         if let Err(refusal) = self.return_to_available_storage(disk.id, id, effects) {
-            self.write_hive(Batch::at(key).delete_value(UNSHARING), effects);
+            self.set_unsharing(id, false);
             effects.log_resource(Level::Warning, &name, format!("'{name}' stays a shared volume. {}", refusal.message));
         }
     }

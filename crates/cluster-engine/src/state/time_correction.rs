@@ -77,7 +77,7 @@ fn correct_node(node: &mut Node, ahead: Millis) {
         drain: _,
         drain_target: _,
         is_drain_forced: _,
-        supported_level: _,
+        has_disk_connectivity: _,
         program_version: _,
         utc_offset_minutes: _,
     } = node;
@@ -99,6 +99,7 @@ fn correct_group(group: &mut Group, ahead: Millis, now: Time) {
         owner: _,
         moving: _,
         deleting: _,
+        is_unsharing: _,
         held: _,
         awaits_host: _,
         failback_suspended: _,

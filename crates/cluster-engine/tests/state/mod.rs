@@ -3,7 +3,6 @@
 mod affinity;
 mod call_arguments;
 mod consistency_check;
-mod functional_level;
 mod group_start_order;
 mod import;
 mod isolation;

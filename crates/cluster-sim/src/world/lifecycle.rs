@@ -2,7 +2,7 @@
 
 use cluster_api::{Millis, NodeId, RequestError, Time};
 use cluster_engine::replica::{StoredState, VoterId};
-use cluster_engine::state::{CommandOutput, FunctionalLevel, NodeCommand};
+use cluster_engine::state::{CommandOutput, NodeCommand};
 use cluster_engine::{Engine, EngineConfig, Event, Lineage};
 use cluster_view::history::Process;
 
@@ -97,7 +97,6 @@ impl World {
             address: machine.name.clone(),
             interfaces,
             version: String::new(),
-            level: FunctionalLevel::SUPPORTED,
             seed,
             lineage: machine.lineage,
             forced: mode == StartMode::ForceQuorum,

@@ -5,7 +5,6 @@ use axum::{Extension, Json};
 use cluster_api::codes::win32;
 use cluster_api::rpc::Kind;
 use cluster_api::{NetworkRef, Operation, Refusal};
-use cluster_view::request::UpdateLevel;
 use cluster_view::{ChangeTarget, ClusterView, InterfaceView, NameView, NetworkView};
 
 use crate::rest::Api;
@@ -30,8 +29,8 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         change_route(
             Method::Post,
             "/cluster/functional-level",
-            "Raises the functional level to the highest level that all nodes support",
-            |_, [], body: UpdateLevel| Ok(ChangePlan::config_change(Operation::UpdateLevel { perform: !body.what_if })),
+            "Checks that all nodes are up. The functional level always matches the emulated version of Windows",
+            |_, [], Empty {}| Ok(ChangePlan::config_change(Operation::UpdateLevel)),
         ),
         list_route("/networks", "All networks, in the order in which they are used", NetworkView::all),
         get_route("/networks/{network}", "One network", |context, [name]| {

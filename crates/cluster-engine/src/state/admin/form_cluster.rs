@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::core_group::CoreSpec;
 use super::groups::{AVAILABLE_STORAGE, CORE_GROUP};
 use crate::replica::{StoredState, VoterId, Voters};
-use crate::state::functional_level::FunctionalLevel;
 use crate::state::model::cluster_state::{ClusterState, Group, Node, ResourceType};
 use crate::state::nodes::network;
 use crate::state::nodes::quorum::Quorum;
@@ -119,11 +118,8 @@ impl FormSpec {
 
         let read_type = |name: &String| (names::fold(name), ResourceType { config: TypeConfig::read(&hive, name) });
         let mut state = ClusterState {
-            level: FunctionalLevel::SUPPORTED,
             config: ClusterConfig::read(&hive).into(),
-            nodes: [(node, Node::new(node, NodeConfig::read(&hive, node), VoterId(1), FunctionalLevel::SUPPORTED))]
-                .into_iter()
-                .collect(),
+            nodes: [(node, Node::new(node, NodeConfig::read(&hive, node), VoterId(1)))].into_iter().collect(),
             groups: self
                 .group_ids
                 .iter()

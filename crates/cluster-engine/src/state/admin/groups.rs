@@ -372,6 +372,7 @@ impl Group {
             owner,
             moving: None,
             deleting: false,
+            is_unsharing: false,
             failovers: std::collections::VecDeque::new(),
             held: false,
             awaits_host: false,

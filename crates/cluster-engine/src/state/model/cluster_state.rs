@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use super::name_index::NameIndex;
 use crate::replica::{VoterId, Voters};
 use crate::state::command::CommandOutput;
-use crate::state::functional_level::FunctionalLevel;
 use crate::state::nodes::cluster_shutdown::ShutdownState;
 use crate::state::nodes::cold_start::ColdStart;
 use crate::state::nodes::network_health::LostLink;
@@ -29,8 +28,6 @@ use crate::state::recent_notices::RecentNotices;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct ClusterState {
-    /// The functional level: which commands the nodes may use.
-    pub level: FunctionalLevel,
     /// The cluster registry.
     pub hive: Hive,
     /// Cluster properties.
@@ -138,8 +135,8 @@ pub struct Node {
     pub departures: VecDeque<Time>,
     /// If quarantined, the earliest time it may rejoin.
     pub quarantined_until: Option<Time>,
-    /// The highest functional level that its program supports.
-    pub supported_level: FunctionalLevel,
+    /// Whether it reaches the disks, as it has last reported. Nodes report only while there are shared volumes.
+    pub has_disk_connectivity: bool,
     /// The version of the program that it last started, once it has reported one.
     pub program_version: Option<String>,
     /// Its local time is UTC plus this much, as it has last reported.
@@ -184,6 +181,8 @@ pub struct Group {
     pub moving: Option<Move>,
     /// To be deleted as soon as its resources are offline.
     pub deleting: bool,
+    /// A shared volume that is moving to the node of Available Storage, where its disk returns to that group.
+    pub is_unsharing: bool,
     /// When failovers were made, within FailoverPeriod.
     pub failovers: VecDeque<Time>,
     /// It stays offline after the loss of its node until it is started explicitly: Priority 0, "no automatic start".
@@ -422,7 +421,6 @@ impl ClusterState {
     pub fn empty() -> ClusterState {
         let hive = Hive::new();
         ClusterState {
-            level: FunctionalLevel::FIRST,
             config: ClusterConfig::read(&hive).into(),
             hive,
             nodes: SharedMap::default(),

@@ -18,7 +18,6 @@ use cluster_api::{Guid, Level, NodeId, Refusal, names};
 
 use super::command::{CommandOutput, Removal};
 use super::effects::Effects;
-use super::functional_level::FunctionalLevel;
 use super::limits;
 use super::model::cluster_state::{ClusterState, DrainStatus, Node, NodeState};
 use super::properties::typed_config::NodeConfig;
@@ -99,7 +98,7 @@ impl ClusterState {
                 node.incarnation = 0;
             }
             None => {
-                self.nodes.insert(id, Node::new(id, config, voter, self.level));
+                self.nodes.insert(id, Node::new(id, config, voter));
             }
         }
         effects.log_node(Level::Information, Component::Node, name, format!("Node '{name}' joins as node {id}."));
@@ -115,7 +114,6 @@ impl ClusterState {
         version: &str,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.check_supported_level(&self.node_name(id), self.supported_level(id))?;
         if let Some(node) = self.nodes.get_mut(&id).filter(|_| !version.is_empty()) {
             node.program_version = Some(version.to_owned());
         }
@@ -383,12 +381,23 @@ impl ClusterState {
         ended.into_iter().for_each(|id| self.mark_resource_lost(id, effects));
         groups.into_iter().for_each(|group| self.mark_group_lost(group, effects));
     }
+
+    /// Update-ClusterFunctionalLevel. Every node emulates the cluster's version of Windows, so the level is already the
+    /// highest that they support.
+    pub(super) fn update_level(&self) -> Result<CommandOutput, Refusal> {
+        let Some(down) = self.nodes.values().find(|node| node.state != NodeState::Up) else {
+            return Ok(CommandOutput::Done);
+        };
+        let name = &down.config.name;
+        let text = format!("Node '{name}' is not up. Start or evict it, and then update the functional level.");
+        Err(Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text).with_fact("Node", name))
+    }
 }
 
 impl Node {
     /// A node that was added and has not started yet.
     #[must_use]
-    pub(super) fn new(id: NodeId, config: NodeConfig, voter: VoterId, cluster_level: FunctionalLevel) -> Node {
+    pub(super) fn new(id: NodeId, config: NodeConfig, voter: VoterId) -> Node {
         Node {
             id,
             config,
@@ -409,7 +418,7 @@ impl Node {
             departures: std::collections::VecDeque::new(),
             quarantined_until: None,
             // A node that supports any other level reports that when it starts.
-            supported_level: cluster_level,
+            has_disk_connectivity: true,
             program_version: None,
             utc_offset_minutes: 0,
         }

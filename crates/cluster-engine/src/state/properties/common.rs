@@ -162,9 +162,9 @@ pub mod cluster {
     pub const CLUS_SVC_REGROUP_OPENING_TIMEOUT: &str = "ClusSvcRegroupOpeningTimeout";
     /// *constant*: read-only and never changed: membership uses the replicated log instead of regroup rounds.
     pub const CLUS_SVC_REGROUP_PRUNING_TIMEOUT: &str = "ClusSvcRegroupPruningTimeout";
-    /// *computed*: 9, 10 or 11, depending on the Windows version; Wolfden's own level is ClusterUpgradeVersion.
+    /// *computed*: 9, 10 or 11, depending on the Windows version.
     pub const CLUSTER_FUNCTIONAL_LEVEL: &str = "ClusterFunctionalLevel";
-    /// *computed*: Wolfden's functional level.
+    /// *computed*: the upgrade version of the emulated Windows build.
     pub const CLUSTER_UPGRADE_VERSION: &str = "ClusterUpgradeVersion";
     /// *acts*: nodes that a group does not prefer are tried in the order of their ids.
     pub const DISABLE_GROUP_PREFERRED_OWNER_RANDOMIZATION: &str = "DisableGroupPreferredOwnerRandomization";
@@ -176,7 +176,7 @@ pub mod cluster {
     pub const ENABLE_RESOURCE_DLL_DEADLOCK_DETECTION: &str = "EnableResourceDllDeadlockDetection";
     /// *computed*: whether the cluster runs with forced quorum.
     pub const FIX_QUORUM: &str = "FixQuorum";
-    /// *computed*: whether a node supports a higher functional level than the cluster has.
+    /// *computed*: always 0: all nodes emulate the same version.
     pub const MIXED_MODE: &str = "MixedMode";
     /// *computed*: whether the responding node was started with `--prevent-quorum`.
     pub const PREVENT_QUORUM: &str = "PreventQuorum";
@@ -238,9 +238,9 @@ pub mod node {
     pub const NODE_DRAIN_STATUS: &str = "NodeDrainStatus";
     /// *computed*: the destination node for drained groups.
     pub const NODE_DRAIN_TARGET: &str = "NodeDrainTarget";
-    /// *computed*: the highest functional level that the node's software supports.
+    /// *computed*: the functional level and upgrade version of the emulated Windows build.
     pub const NODE_HIGHEST_VERSION: &str = "NodeHighestVersion";
-    /// *computed*: the major version of the previous Windows release.
+    /// *computed*: the cluster version of the previous Windows release.
     pub const NODE_LOWEST_VERSION: &str = "NodeLowestVersion";
     /// *acts*: identifies the node.
     pub const NODE_NAME: &str = "NodeName";

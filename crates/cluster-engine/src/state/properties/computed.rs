@@ -10,7 +10,6 @@ use cluster_api::rpc::Kind;
 use cluster_api::{Guid, NodeId};
 
 use super::{Property, common};
-use crate::state::functional_level::FunctionalLevel;
 use crate::state::model::cluster_state::{ClusterState, DrainStatus, Group, Node, NodeState, Resource, ResourceState};
 use crate::state::nodes::network::Subnet;
 
@@ -52,11 +51,13 @@ impl ClusterState {
             (Object::Cluster, common::cluster::WITNESS_DYNAMIC_WEIGHT) => {
                 number(u32::from(self.votes().witness_has_vote()))
             }
-            (Object::Cluster, common::cluster::MIXED_MODE) => number(u32::from(self.has_newer_programs())),
+            (Object::Cluster, common::cluster::MIXED_MODE) => number(0),
             (Object::Cluster, common::cluster::CLUSTER_FUNCTIONAL_LEVEL) => {
                 number(self.config.windows.functional_level())
             }
-            (Object::Cluster, common::cluster::CLUSTER_UPGRADE_VERSION) => number(self.level.0),
+            (Object::Cluster, common::cluster::CLUSTER_UPGRADE_VERSION) => {
+                number(self.config.windows.cluster_version() & 0xFFFF)
+            }
             (Object::Cluster, common::cluster::SHARED_VOLUMES_ROOT) => text("C:\\ClusterStorage"),
             (Object::Node(id), name) => self.node_property(self.nodes.get(id)?, name),
             (Object::Group(id), common::group::STATUS_INFORMATION) => number(self.group_status(*id)),
@@ -127,16 +128,13 @@ impl ClusterState {
     fn node_property(&self, node: &Node, name: &str) -> Option<Value> {
         let owns_core = |group: &Group| group.is_core() && group.owner == node.id;
         let (major, minor, build) = self.config.windows.os_version();
-        // The high word is that of Windows (reference 07.1), the low word Wolfden's own functional level.
-        let version = |windows_level: u32, level: FunctionalLevel| Value::dword(windows_level << 16 | level.0);
-        let windows_level = self.config.windows.functional_level();
         Some(match name {
             common::node::MAJOR_VERSION => Value::dword(major.into()),
             common::node::MINOR_VERSION => Value::dword(minor.into()),
             common::node::BUILD_NUMBER => Value::dword(build.into()),
             common::node::CSD_VERSION => Value::sz(""),
-            common::node::NODE_HIGHEST_VERSION => version(windows_level, node.supported_level),
-            common::node::NODE_LOWEST_VERSION => version(windows_level - 1, FunctionalLevel::FIRST),
+            common::node::NODE_HIGHEST_VERSION => Value::dword(self.config.windows.cluster_version()),
+            common::node::NODE_LOWEST_VERSION => Value::dword(self.config.windows.lowest_cluster_version()),
             common::node::MANUFACTURER => Value::sz("Wolfden"),
             common::node::MODEL => Value::sz("Emulated node"),
             common::node::SERIAL_NUMBER => Value::sz(&format!("{}-{}", self.config.name, node.id)),
