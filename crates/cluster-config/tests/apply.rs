@@ -1,7 +1,12 @@
 //! Documents and clusters: export, diff and apply.
 
+use std::collections::BTreeMap;
+
+use cluster_analysis::forecast::{self, Question};
+use cluster_analysis::sweep::Source;
 use cluster_config::{Document, Format, Group, Plan, Setting, build_cluster, difference, export, plan};
 use cluster_engine::state::{ClusterState, ResourceState};
+use cluster_sim::scenario::{self, SimRunner};
 use expect_test::expect;
 
 use crate::common;
@@ -42,6 +47,34 @@ fn document_round_trips_through_a_cluster() {
     for exact in [false, true] {
         let replan = plan(&state, &exported, exact);
         assert_eq!(replan, Plan::default(), "{replan}");
+    }
+}
+
+#[test]
+fn export_applied_afresh_gives_the_same_forecasts() {
+    let mut text = "nodes 3\n".to_owned();
+    for name in ["Web", "Mail", "Sql", "Files", "Print"] {
+        text += &format!("group {name} on n1\nresource {name}App in {name}\nonline {name}\n");
+    }
+    let script = scenario::parse_file(&format!("{text}begin\n")).expect("a valid scenario");
+    let mut runner = SimRunner::default().with_random_guids(1);
+    assert_eq!(scenario::run_script(&script, &mut runner), []);
+    let original = runner.world_ref().and_then(|world| world.newest_state()).expect("the cluster runs");
+    let copy = cluster(&export(original).to_text(Format::Toml));
+
+    // A document does not say where groups run.
+    let moves = original.groups.values().map(|group| format!("cluster group move '{}' n1 --wait", group.config.name));
+    let setup: Vec<String> = moves.collect();
+    for line in ["kill n1", "pause n1 drain", "stop n1"] {
+        let question = Question { setup: setup.clone(), lines: vec![line.to_owned()], runs: Some(1) };
+        let destinations = |state: &ClusterState| {
+            let source = Source::State(Box::new(state.clone()));
+            let groups = forecast::forecast_source(&source, &question).expect("a forecast").groups;
+            groups.into_iter().map(|group| (group.name, group.to[0].node.clone())).collect::<BTreeMap<_, _>>()
+        };
+        let expected = destinations(original);
+        assert_eq!(expected.len(), 5, "{line}: {expected:?}");
+        assert_eq!(destinations(&copy), expected, "{line}");
     }
 }
 

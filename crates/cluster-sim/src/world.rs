@@ -174,6 +174,8 @@ pub struct World {
     queue: EventQueue,
     next_ticket: u64,
     next_guid: u128,
+    /// Scatters the ids of new objects, as random ones are in a real cluster.
+    pub(crate) guid_source: Option<Rng>,
     next_incarnation: u64,
     wakeups: VecMap<NodeId, Time>,
     host: Option<Box<dyn ExternalHost>>,
@@ -266,6 +268,7 @@ impl World {
             queue: EventQueue::default(),
             next_ticket: 1,
             next_guid: 1,
+            guid_source: None,
             next_incarnation: 1,
             wakeups: VecMap::new(),
             host: None,
@@ -325,6 +328,9 @@ impl World {
 
     /// A new id for a group or resource; counts up, so that logs are readable.
     pub fn next_guid(&mut self) -> Guid {
+        if let Some(source) = &mut self.guid_source {
+            return Guid(u128::from(source.next_u64()) << 64);
+        }
         loop {
             let id = numbered_guid(self.next_guid);
             self.next_guid += 1;

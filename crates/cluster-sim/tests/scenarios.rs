@@ -2,12 +2,14 @@
 //!
 //! `UPDATE_EXPECT=1` writes the actual log into the file; `SCENARIO=name` runs those whose name contains it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use cluster_engine::EngineSabotage;
-use cluster_sim::Replicas;
+use cluster_sim::scenario::script::Script;
 use cluster_sim::scenario::{self, SimRunner, Verdict, golden};
+use cluster_sim::{Replicas, World};
 
 fn scenario_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/scenarios")
@@ -61,6 +63,52 @@ fn every_example_scenario_passes() {
     let problems: Vec<String> = files.iter().filter_map(|f| check_scenario(f, update)).collect();
     assert!(problems.is_empty(), "{} of {} scenarios:\n\n{}", problems.len(), files.len(), problems.join("\n"));
     assert!(!files.is_empty(), "no scenario was found");
+}
+
+/// Where each group is, and the state of each resource, after a scenario.
+fn outcome(script: &Script, mut runner: SimRunner) -> BTreeSet<String> {
+    let failures = scenario::run_script(script, &mut runner);
+    let mut facts: BTreeSet<String> = failures.iter().map(|failure| format!("line {} failed", failure.line)).collect();
+    if let Some(state) = runner.world_ref().and_then(World::newest_state) {
+        facts.extend(state.groups.values().map(|group| format!("{} on {}", group.config.name, group.owner)));
+        facts.extend(state.resources.values().map(|resource| format!("{} {:?}", resource.config.name, resource.state)));
+    }
+    facts
+}
+
+/// Scenarios in which several groups of one priority need a node at the same moment.
+fn scenarios_with_ties() -> Vec<String> {
+    let mut setup = "nodes 4\n".to_owned();
+    for name in ["Web", "Mail", "Sql", "Files", "Print"] {
+        setup += &format!("group {name} on n2\nresource {name}App in {name} set RestartThreshold 0\nonline {name}\n");
+    }
+    let faults = [
+        "kill n2",
+        "stop n2",
+        "evict n2",
+        "pause n2 drain",
+        "kill monitor on n2",
+        "pause n2 drain to n3\nevict n3",
+        "stop cluster\nwait 10s\nstart n1 n3 n4",
+    ];
+    faults.iter().map(|fault| format!("{setup}begin\n{fault}\nwait 3min\n")).collect()
+}
+
+#[test]
+fn scenarios_end_the_same_with_other_guids() {
+    let examples = scenario_files().into_iter().map(|file| fs::read_to_string(file).expect("a readable file"));
+    let mut differences = Vec::new();
+    for text in examples.chain(scenarios_with_ties()) {
+        let script = scenario::parse_file(&text).expect("a valid scenario");
+        let expected = outcome(&script, SimRunner::new(Replicas::Shared));
+        for seed in 1..=2 {
+            let actual = outcome(&script, SimRunner::new(Replicas::Shared).with_random_guids(seed));
+            if actual != expected {
+                differences.push(format!("{}{:?}", golden::split(&text).0, &actual - &expected));
+            }
+        }
+    }
+    assert!(differences.is_empty(), "{} runs differ:\n{}", differences.len(), differences.join("\n\n"));
 }
 
 /// Asserts that a script does not parse, and checks the line and text of the first failure.

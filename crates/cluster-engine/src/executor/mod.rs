@@ -132,7 +132,7 @@ impl Executor {
             self.reconcile_all(state, permit, out, &mut reports);
             return reports;
         };
-        for resource in dirty.iter().filter_map(|id| state.resources.get(id)) {
+        for resource in state.in_call_order(dirty).iter().filter_map(|id| state.resources.get(id)) {
             if self.reconcile_resource(state, resource, permit, out, &mut reports) {
                 self.dirty.mark_with_group(resource.id);
             }
@@ -150,7 +150,7 @@ impl Executor {
         self.recovering.retain(|id| state.resources.contains_key(id));
         let has_called = out.effects().len() != effect_count;
         let has_work = permit.is_member || permit.must_open.is_some() || !self.instances.is_empty();
-        for resource in state.resources.values().take_while(|_| has_work) {
+        for resource in state.resources_in_call_order().take_while(|_| has_work) {
             if self.reconcile_resource(state, resource, permit, out, reports) {
                 self.dirty.mark_with_group(resource.id);
             }
@@ -193,7 +193,7 @@ impl Executor {
             let current = state.resources.get(id).map(|resource| resource.state);
             matches!(current, Some(ResourceState::Online | ResourceState::WaitingToGoOffline))
         };
-        let mut online: Vec<Guid> = owned.copied().filter(is_online).collect();
+        let mut online = state.in_call_order(owned.copied().filter(is_online));
         let open_state = |id: &Guid| self.instances.get(id).map(|instance| &instance.open);
         if online.iter().any(|id| open_state(id) == Some(&OpenState::Opening)) {
             return None;
@@ -515,7 +515,7 @@ impl Executor {
         let cause = loss.cause(cx);
         let lost: Vec<Guid> = self.instances.keys().copied().filter(|id| self.was_in_lost_monitor(*id, loss)).collect();
         let mut reports = Vec::new();
-        for id in lost {
+        for id in cx.state().in_call_order(lost) {
             let Some(instance) = self.remove_instance(id) else { continue };
             if instance.is_active || instance.is_terminating {
                 self.recovering.insert(id);

@@ -345,7 +345,7 @@ impl ClusterState {
         let has_changed =
             self.shared_volumes().count() > before.count || self.coordinator_candidates() != before.candidates;
         let balances = has_changed && self.hive.dword("", "CsvBalancer") != Some(0);
-        for group in self.volume_groups.clone() {
+        for group in self.in_placement_order(self.volume_groups.iter().copied()) {
             self.finish_unsharing(group, effects);
             self.move_coordinator(group, balances, effects);
         }

@@ -51,6 +51,7 @@ pub struct SimRunner {
     sabotage: EngineSabotage,
     replicas: Replicas,
     timing: Timing,
+    guid_seed: Option<u64>,
 
     /// The invariants that `expect broken` has named.
     expected_violations: Vec<String>,
@@ -237,6 +238,12 @@ impl SimRunner {
         SimRunner { replicas, ..SimRunner::default() }
     }
 
+    /// Gives new groups and resources random ids instead of consecutive ones. This must not change any decision.
+    #[must_use]
+    pub fn with_random_guids(self, seed: u64) -> SimRunner {
+        SimRunner { guid_seed: Some(seed), ..self }
+    }
+
     /// With engine rules disabled, to test that the invariants detect it.
     #[doc(hidden)]
     #[must_use]
@@ -373,6 +380,7 @@ impl SimRunner {
     ) -> Result<(), SimError> {
         self.timing = profile.effective_timing();
         let mut world = World::form_with_networks(seed, self.sabotage, networks.clone(), self.replicas, profile);
+        world.guid_source = self.guid_seed.map(Rng::new);
         if let Some(minutes) = clock {
             world.now = next_time_of_day(START, minutes);
         }

@@ -436,7 +436,7 @@ impl ClusterState {
             resource.offline_retry_at = None;
             effects.touch(resource.group);
         }
-        let retries: Vec<Guid> = self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id).collect();
+        let retries = self.in_call_order(self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id));
         for id in retries {
             self.retry_failed(id, effects);
         }
@@ -451,7 +451,7 @@ impl ClusterState {
         }
         self.touch_dependents(None, effects);
         let has_timer = |group: &&Group| group.start_at.is_some() || group.failback_at.is_some();
-        let groups: Vec<Guid> = self.groups.values().filter(has_timer).map(|group| group.id).collect();
+        let groups = self.in_placement_order(self.groups.values().filter(has_timer).map(|group| group.id));
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             if due(group.start_at) {

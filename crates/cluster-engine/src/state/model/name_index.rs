@@ -33,6 +33,11 @@ impl NameIndex {
         self.0.eq_since(&other.0, earlier.map(|index| &index.0))
     }
 
+    /// The ids of all objects, in the order of their names.
+    pub(in crate::state) fn ids(&self) -> impl Iterator<Item = Guid> + '_ {
+        self.0.values().flatten().copied()
+    }
+
     /// The ids of all objects with this name, sorted.
     pub(in crate::state) fn lookup(&self, name: &str) -> impl Iterator<Item = Guid> + '_ {
         self.0.get(names::fold(name).as_str()).into_iter().flatten().copied()

@@ -56,7 +56,7 @@ impl ClusterState {
             );
             effects.log_node(Level::Warning, Component::Cs, &node, text);
         }
-        let groups: Vec<Guid> = self.groups.keys().copied().collect();
+        let groups = self.in_placement_order(self.groups.keys().copied());
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
             // Skip the drain check: nothing keeps running anyway.
@@ -196,7 +196,7 @@ impl ClusterState {
                 && self.resources_of(group.id).all(|r| !r.state.is_active() && r.state != ResourceState::Failed)
                 && self.resources_of(group.id).any(|r| self.is_wanted(r))
         };
-        let stranded: Vec<Guid> = self.groups.values().filter(is_stranded).map(|g| g.id).collect();
+        let stranded = self.in_placement_order(self.groups.values().filter(is_stranded).map(|g| g.id));
         for id in stranded {
             let Some(decision) = self.groups.get(&id).map(|group| placement::choose_node(self, group, MoveKind::Drain))
             else {

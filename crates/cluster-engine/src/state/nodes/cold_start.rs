@@ -121,7 +121,7 @@ impl ClusterState {
         };
         let mut waiting = self.cold_start.waiting.clone();
         waiting.extend(self.groups.values().filter(waits_for_another).map(|group| group.id));
-        for id in waiting {
+        for id in self.in_placement_order(waiting) {
             let Some(group) = self.groups.get(&id) else { continue };
             let is_available = |node: &NodeId| {
                 self.cold_start.started.contains(node) && self.cannot_host_reason(group, *node).is_none()
@@ -145,7 +145,8 @@ impl ClusterState {
             return;
         }
         self.cold_start.wait_until = None;
-        for id in std::mem::take(&mut self.cold_start.waiting) {
+        let waiting = std::mem::take(&mut self.cold_start.waiting);
+        for id in self.in_placement_order(waiting) {
             let Some(group) = self.groups.get(&id) else { continue };
             let name = group.config.name.clone();
             let text =

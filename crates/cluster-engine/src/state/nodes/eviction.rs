@@ -90,7 +90,7 @@ impl ClusterState {
             self.fail_over_groups_of(id, effects);
         }
         let is_moving_here = |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
-        for group in self.groups.values().filter(is_moving_here).map(|group| group.id).collect::<Vec<_>>() {
+        for group in self.in_placement_order(self.groups.values().filter(is_moving_here).map(|group| group.id)) {
             let Some(group) = self.groups.get(&group) else { continue };
             let kind = group.moving.as_ref().map_or(MoveKind::Manual, |moving| moving.kind);
             let (group, next) = (group.id, placement::choose_node(self, group, kind).chosen.filter(|next| *next != id));

@@ -206,7 +206,7 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
         Some(((values.dword("Priority").unwrap_or(u32::MAX), metric), network))
     };
     let mut networks: Vec<_> = folder("Networks").filter_map(network).collect();
-    networks.sort_by_key(|(order, _)| *order);
+    networks.sort_by_key(|(order, network)| (*order, network.name.clone()));
     networks.into_iter().map(|(_, network)| network).collect()
 }
 

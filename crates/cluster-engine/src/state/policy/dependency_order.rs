@@ -14,8 +14,10 @@
 //!    dependent needs it any more.
 //! 4. An Online that is no longer wanted is aborted with Terminate.
 
+use std::cmp::Reverse;
+
 use clusreg::VecSet;
-use cluster_api::{Guid, Level};
+use cluster_api::{Guid, Level, names};
 
 use crate::Change;
 use crate::state::effects::Effects;
@@ -79,9 +81,8 @@ impl ClusterState {
             if effects.touched.is_empty() {
                 break;
             }
-            let mut groups: Vec<Guid> = std::mem::take(&mut effects.touched).into_iter().collect();
+            let groups = self.in_placement_order(std::mem::take(&mut effects.touched));
             effects.settled.extend(&groups);
-            self.sort_by_priority(&mut groups);
             for group in groups {
                 self.reconcile_group(group, effects);
             }
@@ -89,9 +90,36 @@ impl ClusterState {
         self.finish_cluster_stop(effects);
     }
 
-    /// Sorts groups by priority, highest first.
-    pub(super) fn sort_by_priority(&self, groups: &mut [Guid]) {
-        groups.sort_unstable_by_key(|g| (std::cmp::Reverse(self.groups.get(g).map_or(0, |g| g.config.priority)), *g));
+    /// Sorts groups into the order in which they are placed: highest priority first. Among equals, the core group and
+    /// Available Storage come first, and the others follow by name.
+    ///
+    /// Each placement affects the next. Ids are random, so ordering by id would make a failover unrepeatable.
+    pub(in crate::state) fn in_placement_order(&self, groups: impl IntoIterator<Item = Guid>) -> Vec<Guid> {
+        let mut groups: Vec<Guid> = groups.into_iter().collect();
+        groups.sort_by_cached_key(|id| {
+            let group = self.groups.get(id)?;
+            let precedence = (group.config.priority, group.is_core(), group.is_available_storage());
+            Some((Reverse(precedence), names::fold(&group.config.name)))
+        });
+        groups
+    }
+
+    /// Puts the quorum resource first and sorts the others by name, so that simultaneous calls and failures are handled
+    /// in a repeatable order.
+    #[must_use]
+    pub fn in_call_order(&self, resources: impl IntoIterator<Item = Guid>) -> Vec<Guid> {
+        let witness = self.quorum.witness.as_ref().map(|witness| witness.resource);
+        let mut resources: Vec<Guid> = resources.into_iter().collect();
+        resources
+            .sort_by_cached_key(|id| Some((Some(*id) != witness, names::fold(&self.resources.get(id)?.config.name))));
+        resources
+    }
+
+    /// All resources, in the order of [`ClusterState::in_call_order`].
+    pub fn resources_in_call_order(&self) -> impl Iterator<Item = &Resource> {
+        let witness = self.quorum.witness.as_ref().map(|witness| witness.resource);
+        let others = self.resource_names.ids().filter(move |id| Some(*id) != witness);
+        witness.into_iter().chain(others).filter_map(|id| self.resources.get(&id))
     }
 
     fn reconcile_group(&mut self, id: Guid, effects: &mut Effects) {

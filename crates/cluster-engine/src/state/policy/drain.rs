@@ -91,8 +91,7 @@ impl ClusterState {
 
     /// Starts moving every group off a node, first asking the resources that may veto. Groups that cannot move stay.
     pub(in crate::state) fn drain_groups(&mut self, id: NodeId, target: Option<NodeId>, effects: &mut Effects) {
-        let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == id).map(|g| g.id).collect();
-        self.sort_by_priority(&mut groups);
+        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner == id).map(|g| g.id));
         for group_id in groups {
             let Some(group) = self.groups.get(&group_id) else { continue };
             if group.moving.as_ref().is_some_and(|m| m.to != id) {

@@ -21,7 +21,7 @@ impl ClusterState {
         for group in self.groups.select_mut(|group| group.failback_suspended) {
             group.failback_suspended = false;
         }
-        let groups: Vec<Guid> = self.groups.keys().copied().collect();
+        let groups = self.in_placement_order(self.groups.keys().copied());
         for id in groups {
             self.consider_failback(id, effects);
         }
@@ -80,8 +80,7 @@ impl ClusterState {
     /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose policy fails them back
     /// there, whatever their windows say, and those of paused nodes.
     pub(super) fn fail_back_to_resumed_node(&mut self, node: NodeId, effects: &mut Effects) {
-        let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner != node).map(|g| g.id).collect();
-        self.sort_by_priority(&mut groups);
+        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner != node).map(|g| g.id));
         for id in groups {
             let Some(group) = self.groups.get(&id).filter(|g| g.moving.is_none() && !g.deleting) else { continue };
             let is_locked = group.config.locked_from_moving || self.locked_resource_in(id).is_some();

@@ -223,8 +223,7 @@ impl ClusterState {
 
     /// Finds new owners for the groups of a node that is certain to run nothing.
     pub(in crate::state) fn fail_over_groups_of(&mut self, node: NodeId, effects: &mut Effects) {
-        let mut groups: Vec<Guid> = self.groups.values().filter(|g| g.owner == node).map(|g| g.id).collect();
-        self.sort_by_priority(&mut groups);
+        let groups = self.in_placement_order(self.groups.values().filter(|g| g.owner == node).map(|g| g.id));
         for id in groups {
             if self.groups.get(&id).is_some_and(|group| self.is_unmonitored(group)) {
                 continue;

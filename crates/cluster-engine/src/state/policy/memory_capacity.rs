@@ -93,7 +93,7 @@ impl ClusterState {
             .filter(is_preemptible)
             .filter(|g| self.required_memory(g) > 0)
             .collect();
-        lower.sort_by_key(|g| (g.config.priority, std::cmp::Reverse(self.required_memory(g)), g.id));
+        lower.sort_by_key(|g| (g.config.priority, std::cmp::Reverse(self.required_memory(g)), &g.config.name));
         let (mut missing, mut victims) = (required - free, Vec::new());
         for victim in lower {
             if missing == 0 {
@@ -164,7 +164,7 @@ impl ClusterState {
             return;
         }
         let is_stopped = |group: &&Group| !self.has_active_resource(group.id);
-        let stopped: Vec<Guid> = self.groups.values().filter(is_stopped).map(|group| group.id).collect();
+        let stopped = self.in_placement_order(self.groups.values().filter(is_stopped).map(|group| group.id));
         for id in stopped {
             effects.touch(id);
             let Some(group) = self.groups.get(&id).filter(|group| self.is_displaced(group)) else { continue };
@@ -239,7 +239,7 @@ impl ClusterState {
                 && self.required_memory(g) > 0
         };
         let mut groups: Vec<&Group> = self.memory_consumers(from, Guid(0)).filter(is_movable).collect();
-        groups.sort_by_key(|g| (self.required_memory(g), g.id));
+        groups.sort_by_key(|g| (self.required_memory(g), &g.config.name));
         groups.into_iter().find_map(|group| {
             let constraints = AffinityConstraints::for_group(self, group);
             let load_after_move = |to: NodeId| {
