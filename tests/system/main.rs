@@ -9,6 +9,7 @@ mod cloud_witness;
 mod cluster_api;
 mod cmrp_clients;
 mod command_line;
+mod command_parity;
 mod credentials;
 mod demo;
 mod disasters;

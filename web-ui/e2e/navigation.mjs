@@ -47,7 +47,7 @@ const ADDRESSES = [
   ['log?subject=n3', 'Log', '1135'],
   ['log/cluster?node=n3', 'Log', /\[[A-Z]+\]/],
   ['learn', 'Learn', /lessons/i],
-  ['help', 'Learn', 'group create GROUP'],
+  ['help', 'Learn', 'group create NAME'],
 ];
 
 const { browser, page, problems } = await openPage(process.env.WOLFDEN_URL, browserPath());

@@ -176,9 +176,11 @@ async function command(line) {
 
 async function checkLab() {
   const register = async (name) => {
-    await command(`cluster restype register '${name}' --dll ${process.env.WOLFDEN_ALGORITHMS}`);
-    const isListed = () => page.evaluate(async (name) => (await fetch(`/api/v1/resource-types/${name}`)).ok, name);
-    await eventually(`${name} is registered`, isListed);
+    await byTestId('find').fill('restype register');
+    await page.keyboard.press('Enter');
+    await byTestId('type-name').fill(name);
+    await type('Library', process.env.WOLFDEN_ALGORITHMS);
+    await hasTitle(name);
   };
 
   await steps.step('a flawed lease gets its shortest counterexample', async () => {

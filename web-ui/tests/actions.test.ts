@@ -1,7 +1,10 @@
 /** Each button: the command line it shows and the requests it sends. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import * as allActions from '../src/api/actions';
 import type { Action } from '../src/api/actions';
+import { SimRun } from '../src/sim/wasm-run';
 
 /** The action builders that the table below calls. */
 const used = new Set<string>();
@@ -198,6 +201,14 @@ describe('actions', () => {
     expect(sent).toEqual(requests);
     expect(action.label).not.toBe('');
     expect(action.hint).not.toBe('');
+  });
+
+  const engine = new WebAssembly.Module(readFileSync(join(import.meta.dirname, '../public/engine.wasm')));
+  test.each(CASES.flatMap(({ command }) => command.split(' && ')))('the cluster can parse %s', (command) => {
+    const text = `nodes 3\ncluster lab add 'n 2'\nbegin\n${command}\n`;
+    // The last line has a mistake, so that nothing runs.
+    const open = () => new SimRun(engine).call({ Open: { text: `${text}mistake\n` } });
+    expect(open).toThrow(command.endsWith('--rebuild') ? /run it in a shell/ : /^line 5/);
   });
 
   test('every kind of action is in the table', () => {

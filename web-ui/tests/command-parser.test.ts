@@ -10,50 +10,30 @@ const rows = page
   .split('\n')
   .map((line) => line.split('|').map((cell) => cell.trim()))
   .filter((cells) => cells.length === 8 && cells[6] === '(a)');
-const pathPattern = (path: string) => new RegExp(`^${path.replace(/\{[a-z]+\}/g, '[^/]+')}(\\?.*)?$`);
 
 describe('a typed command', () => {
   test('is described in docs/internals/interfaces.md', () => expect(rows.length).toBeGreaterThan(20));
-  test.each(rows.map((cells) => [cells[3] ?? '', cells[2] ?? '']))('%s sends %s', (line, route) => {
-    const [method, path] = route.split(' ');
-    const [request, ...others] = parseCommand(line)?.requests ?? [];
-    expect(others).toEqual([]);
-    expect(request?.method).toBe(method);
-    expect(request?.path).toMatch(pathPattern(path ?? '?'));
+  test.each(rows.map((cells) => cells[3] ?? ''))('%s is sent as it was typed', (line) => {
+    const request = { method: 'POST', path: '/commands', body: { Words: splitArgs(line) } };
+    expect(parseCommand(`cluster ${line}`, false)).toMatchObject({ action: { requests: [request] }, isCertain: true });
   });
   test.each([
-    [
-      'cluster group create "My SQL"',
-      "cluster group create 'My SQL'",
-      { method: 'POST', path: '/groups', body: { Name: 'My SQL' } },
-    ],
-    ['group delete SQL', 'cluster group delete SQL', { method: 'DELETE', path: '/groups/SQL?force=false' }],
-    [
-      'group delete SQL --force',
-      'cluster group delete SQL --force',
-      { method: 'DELETE', path: '/groups/SQL?force=true' },
-    ],
-    [
-      'group owners SQL n2 n1',
-      'cluster group owners SQL n2 n1',
-      { method: 'PUT', path: '/groups/SQL/owners', body: ['n2', 'n1'] },
-    ],
-    [
-      'resource create IP --type "IP Address" --group SQL',
-      "cluster resource create IP --type 'IP Address' --group SQL",
-      { method: 'POST', path: '/resources', body: { Name: 'IP', Group: 'SQL', ResourceType: 'IP Address' } },
-    ],
-  ])('%s', (line, command, request) => expect(parseCommand(line)).toMatchObject({ command, requests: [request] }));
-  test.each([
-    '',
-    'group',
-    'group create',
-    'group create a b',
-    'group delete',
-    'resource create IP --group SQL',
-    'resource create IP --group SQL --type',
-    'group vanish SQL',
-  ])('“%s” is incomplete or unknown', (line) => expect(parseCommand(line)).toBeNull());
+    ['cluster group create "My SQL"', ['group', 'create', 'My SQL'], true],
+    ['role move SQL --wait 30', ['role', 'move', 'SQL', '--wait', '30'], true],
+    ['group owners SQL --clear', ['group', 'owners', 'SQL', '--clear'], true],
+    ['quorum set --no-witness', ['quorum', 'set', '--no-witness'], true],
+    ['lab cut site A', ['lab', 'cut', 'site', 'A'], true],
+    ['cut witness', ['lab', 'cut', 'witness'], false],
+    ['drain n1', ['node', 'drain', 'n1'], false],
+    ['cluster dll build x.c', ['dll', 'build', 'x.c'], false],
+  ])('%s goes to a lab', (line, Words, isCertain) => {
+    const request = { path: '/lab/commands', body: { Words } };
+    expect(parseCommand(line, true)).toMatchObject({ action: { requests: [request] }, isCertain });
+  });
+  test.each(['', 'group', 'group create', 'stop', 'cluster', 'cluster properties', 'add disk', 'group vanish SQL'])(
+    '“%s” is incomplete or a search',
+    (line) => expect(parseCommand(line, true)).toBeNull(),
+  );
   test('names the object that it creates', () => {
     expect(createdObject('cluster group create "My SQL"')).toEqual({ Kind: 'Group', Name: 'My SQL' });
     expect(['group delete SQL', 'group create', 'group-set create Backend'].map(createdObject)).toEqual([
@@ -63,10 +43,8 @@ describe('a typed command', () => {
     ]);
   });
   test('is completed', () => {
-    expect(completeCommand('group c')).toEqual(['group create GROUP', 'group cancel GROUP']);
-    expect(completeCommand('cluster resource create IP')).toEqual([
-      'resource create RESOURCE --group GROUP --type TYPE',
-    ]);
+    expect(completeCommand('group c')).toEqual(['group create NAME', 'group cancel NAME']);
+    expect(completeCommand('cluster resource create IP')).toEqual(['resource create --group GROUP --type TYPE NAME']);
     expect(completeCommand('Web')).toEqual([]);
   });
   test('keeps an apostrophe in a name', () => expect(splitArgs(`delete "Bob's DB"`)).toEqual(['delete', "Bob's DB"]));

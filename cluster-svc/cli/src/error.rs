@@ -44,6 +44,11 @@ pub(super) fn usage_error(message: impl Into<String>) -> anyhow::Error {
     CliError::Usage(message.into()).into()
 }
 
+/// A usage error for an argument that was refused before any request was sent.
+pub(crate) fn invalid_usage(refusal: cluster_api::Refusal) -> anyhow::Error {
+    usage_error(refusal.message)
+}
+
 /// Refuses an output file that is also an input, under whatever name, because writing it would destroy the input.
 pub(super) fn refuse_overwriting_input(input: &Path, outputs: &[&Option<std::path::PathBuf>]) -> anyhow::Result<()> {
     use std::os::unix::fs::MetadataExt;

@@ -27,6 +27,7 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "status --watch",
     "node run --listen 10.0.0.1",
     "node join TOKEN --listen 10.0.0.2",
+    "node drain n1 --wait",
     "node token --hours 1",
     "node run --setup --listen 10.2.0.2 --peer 10.2.0.1",
     "node backup /var/backups/wolfden",

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{Command, CommandFactory};
+use cluster_view::admin_command::suggest_other_noun;
 
 /// Each heading with its commands, in the order in which a newcomer needs them.
 const SECTIONS: &[(&str, &[&str])] = &[
@@ -89,13 +90,18 @@ pub(super) fn expand_help_command(mut arguments: Vec<OsString>) -> Vec<OsString>
     arguments
 }
 
-/// What to say to a line that clap has refused, if it asks for something under another name.
-pub(super) fn hint(line: &[OsString]) -> Option<&'static str> {
-    if line.get(1).is_some_and(|word| word == "why") {
-        return Some("use `cluster events --why` to see what happened and why");
+/// What to say to arguments that were refused, if they ask for something under another name.
+pub(super) fn hint(line: &[OsString]) -> Option<String> {
+    let words: Vec<String> = line.iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    if words.first().is_some_and(|word| word == "why") {
+        return Some("use `cluster events --why` to see what happened and why.".to_owned());
     }
-    let verb = line.iter().skip_while(|word| *word != "lab").nth(1)?.to_str()?;
-    LAB_HINTS.iter().find(|(words, _)| words.contains(&verb)).map(|(_, hint)| *hint)
+    if let Some(verb) = words.iter().skip_while(|word| *word != "lab").nth(1)
+        && let Some((_, hint)) = LAB_HINTS.iter().find(|(verbs, _)| verbs.contains(&verb.as_str()))
+    {
+        return Some(format!("{hint}."));
+    }
+    suggest_other_noun(&crate::help_examples::grammar(), &words)
 }
 
 #[cfg(test)]
@@ -155,14 +161,15 @@ mod tests {
 
     #[test]
     fn other_words_for_freeze_and_thaw_get_a_hint() {
-        assert!(hint(&words("cluster lab pause n1")).is_some_and(|hint| hint.contains("lab freeze")));
-        assert!(hint(&words("cluster --json lab continue n1")).is_some_and(|hint| hint.contains("lab thaw")));
-        assert_eq!(hint(&words("cluster node pause")), None);
+        assert!(hint(&words("lab pause n1")).is_some_and(|hint| hint.contains("lab freeze")));
+        assert!(hint(&words("--json lab continue n1")).is_some_and(|hint| hint.contains("lab thaw")));
+        assert_eq!(hint(&words("node pause")), None);
     }
 
     #[test]
     fn guessed_commands_lead_to_the_right_ones() {
-        assert!(hint(&words("cluster why Web")).is_some_and(|hint| hint.contains("events --why")));
+        assert_eq!(hint(&words("node kill n1")).as_deref(), Some("did you mean `cluster lab kill`?"));
+        assert!(hint(&words("why Web")).is_some_and(|hint| hint.contains("events --why")));
         let error = crate::to_current_syntax(words("node kill n2")).expect_err("there is no such verb");
         assert!(error.to_string().contains("`cluster lab kill n2`"), "{error}");
     }

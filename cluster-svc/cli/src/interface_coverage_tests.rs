@@ -4,9 +4,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use cluster_api::Operation;
 use cluster_api::rpc::Request;
+use cluster_sim::scenario;
+use cluster_view::admin_command::{self, CommandError, CommandLine};
 use serde_reflection::{ContainerFormat, Format, Tracer, TracerConfig};
 
 use super::args::Cluster;
@@ -97,4 +99,78 @@ fn every_operation_and_query_is_documented_for_every_interface() {
             is_footnote(button);
         }
     }
+}
+
+#[test]
+fn scenarios_read_every_documented_operation_as_the_shell_does() {
+    let page = read_repo_file("docs/internals/interfaces.md");
+    let mut refused = BTreeSet::new();
+    for row in table_rows(&page, "## Operations").iter().filter(|row| !row[2].starts_with('(')) {
+        for wait in ["", " --wait", " --wait 30"] {
+            let line = format!("cluster {}{wait}", row[2]);
+            if let Err(failures) = scenario::parse(&format!("nodes 2\nbegin\n{line}\n")) {
+                assert!(failures[0].text.contains("because"), "{line}: {}", failures[0]);
+                refused.insert(row[0]);
+                continue;
+            }
+
+            let words = split_args(&line);
+            let shell = Cluster::try_parse_from(&words).expect("the shell accepts it");
+            let shared = CommandLine::parse(&words[1..]).expect("the scenario has accepted it");
+            assert_eq!((shell.command, shell.common.wait), (shared.command.into(), shared.wait), "{line}");
+        }
+    }
+    let expected = ["AddCheckpoint", "CreateType", "DeleteCheckpoint", "DeleteRegistryValue", "Import", "Registry"];
+    assert_eq!(refused, expected.into());
+}
+
+#[test]
+fn every_command_is_shared_or_refused_with_a_reason() {
+    let shared = admin_command::grammar();
+    for noun in Cluster::command().get_subcommands().filter(|noun| !noun.is_hide_set()) {
+        for name in noun.get_all_aliases().chain([noun.get_name()]) {
+            let mut lines: Vec<Vec<String>> =
+                noun.get_subcommands().map(|verb| vec![name.into(), verb.get_name().into()]).collect();
+            if lines.is_empty() {
+                lines.push(vec![name.into()]);
+            }
+            for words in lines {
+                let is_shared = words.iter().try_fold(&shared, |command, word| command.find_subcommand(word)).is_some();
+                let has_reason = matches!(CommandLine::parse(&words), Err(CommandError::ShellOnly { .. }));
+                assert!(is_shared || has_reason, "add {words:?} to the shared verbs or to SHELL_ONLY");
+            }
+        }
+    }
+}
+
+/// The search field offers these commands, and leaves parsing them to the cluster.
+#[test]
+fn dashboard_lists_the_shared_commands() {
+    let mut grammar = admin_command::grammar();
+    grammar.build();
+    let names = |command: &clap::Command| -> Vec<String> {
+        [command.get_name()].into_iter().chain(command.get_all_aliases()).map(str::to_owned).collect()
+    };
+
+    let mut entries = Vec::new();
+    for noun in grammar.get_subcommands() {
+        let verbs = noun.get_subcommands().map(Some).chain((!noun.has_subcommands()).then_some(None));
+        for verb in verbs {
+            let usage = verb
+                .unwrap_or(noun)
+                .clone()
+                .render_usage()
+                .to_string()
+                .replace(" [OPTIONS]", "")
+                .replace(['<', '>'], "");
+            let forms: Vec<&str> = usage
+                .lines()
+                .map(|line| line.trim_start_matches("Usage:").trim().trim_start_matches("cluster "))
+                .collect();
+            let words: Vec<Vec<String>> = [noun].into_iter().chain(verb).map(names).collect();
+            entries.push(format!("  {}", serde_json::json!({ "Words": words, "Forms": forms })));
+        }
+    }
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../web-ui/commands.json");
+    expect_test::expect_file![path].assert_eq(&format!("[\n{}\n]\n", entries.join(",\n")));
 }

@@ -16,7 +16,6 @@ mod help_examples;
 mod help_glossary;
 mod help_options;
 mod help_sections;
-mod lab_faults;
 mod loader;
 mod output;
 pub mod powershell_cmdlets;
@@ -58,10 +57,14 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         eprint!("{}", help_sections::overview());
         return ExitCode::from(EXIT_USAGE);
     }
-    let translated_args = match to_current_syntax(arguments) {
+    let translated_args = match to_current_syntax(arguments.clone()) {
         Ok(translated_args) => translated_args,
         Err(error) => {
-            eprintln!("cluster: {error}");
+            // An unknown verb looks like the object's name in cluster.exe syntax.
+            match help_sections::hint(&arguments) {
+                Some(hint) => eprintln!("cluster: unknown command; {hint}"),
+                None => eprintln!("cluster: {error}"),
+            }
             return ExitCode::from(EXIT_USAGE);
         }
     };
@@ -76,10 +79,10 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return ExitCode::SUCCESS;
         }
         Err(error) => {
-            let Some(hint) = help_sections::hint(&argv) else {
+            let Some(hint) = help_sections::hint(&argv[1..]) else {
                 help_examples::add_examples_to_help(error, &argv).exit()
             };
-            eprintln!("cluster: unknown command; {hint}.");
+            eprintln!("cluster: unknown command; {hint}");
             return ExitCode::from(EXIT_USAGE);
         }
     };
@@ -259,7 +262,7 @@ async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     {
         return node.start_cluster(common).await;
     }
-    if let Command::Node(args::Node::Start(start)) = &command
+    if let Command::Node(args::Node::Change(args::NodeChange::Start(start))) = &command
         && let Some(node) = LocalNode::find(common, &start.folder)?
     {
         return node.start_node(common, start).await;
@@ -310,7 +313,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
             commands::objects::control(session, Kind::Cluster, "", &code, input.as_deref()).await
         }
         Command::Rename { new_name } => {
-            let verb = args::CommonVerb::Rename { name: String::new(), new_name };
+            let verb = args::CommonVerb::Change(args::ObjectChange::Rename { name: String::new(), new_name });
             commands::objects::run_common_verb(session, Kind::Cluster, verb).await
         }
         Command::Registry(verb) => commands::registry::run(session, verb).await,

@@ -5,14 +5,14 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::codes::win32::{
-    ERROR_CLUSTER_GROUP_MOVING, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED,
-};
+use cluster_api::RequestError;
+use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
 use cluster_api::rpc::Kind;
 use cluster_client::discovery::{NO_CLUSTER, local_endpoint};
 use cluster_client::rest::{self, Call, Client};
 use cluster_client::token;
 use cluster_view::Accepted;
+use cluster_view::admin_command;
 use cluster_view::states::ResourceState;
 use serde::Serialize;
 
@@ -263,9 +263,7 @@ impl Session {
 /// Whether a change was refused only because its group is moving or its resource is pending.
 fn is_busy(error: &rest::Error) -> bool {
     let rest::Error::Refused(refusal) = error else { return false };
-    let state = refusal.facts.get("State").map(String::as_str);
-    refusal.code == ERROR_CLUSTER_GROUP_MOVING
-        || (refusal.code == ERROR_INVALID_STATE && matches!(state, Some("OnlinePending" | "OfflinePending")))
+    matches!(refusal.clone().into(), RequestError::Refused(refusal) if admin_command::is_busy(&refusal))
 }
 
 /// The result of a poll, with what only the response to the change had. An object that has settled without a state is deleted.

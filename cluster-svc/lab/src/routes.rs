@@ -107,6 +107,7 @@ fn handler(route: LabRoute) -> MethodRouter<Arc<LabState>> {
         LabRoute::Cables => on(method, networks::set_cables),
         LabRoute::Partition => on(method, partition::set_partition),
         LabRoute::Storage => on(method, storage_faults::set_storage_path),
+        LabRoute::Command => on(method, super::commands::run),
         LabRoute::Site => on(method, sites::change_site),
     };
     // Every change takes `wait` and no other parameter. Most are complete when they answer.

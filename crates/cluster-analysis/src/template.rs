@@ -163,9 +163,9 @@ fn witness_of(setup: &Script) -> Option<String> {
             return Some(witness.name.clone());
         }
         if let StepKind::Action(Action::Operation(request)) = &step.kind
-            && let [AdminCommand::SetQuorum { witness, .. }] = request.commands.as_slice()
+            && let Some(AdminCommand::SetQuorum(options)) = request.single_command()
         {
-            return witness.clone();
+            return options.witness().cloned();
         }
     }
     None

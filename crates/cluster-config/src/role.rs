@@ -14,7 +14,8 @@ use cluster_api::names::same;
 use cluster_api::rpc::Kind;
 use cluster_api::{Guid, Refusal};
 use cluster_engine::state::{ClusterState, Command, check_name};
-use cluster_view::admin_command::{AdminCommand, Assignments};
+use cluster_view::admin_command::verbs::{GroupChange, ObjectChange, ResourceChange};
+use cluster_view::admin_command::{AdminCommand, CommandLine, assignments};
 use cluster_view::role::{
     PropertyTables, ResourceDraft, RoleChange, RoleDraft, RoleFinding, RolePart, RolePlanView, RoleStepView,
     TextValues, group_fields,
@@ -40,7 +41,7 @@ pub struct RolePlan {
 /// A command, and the part of the draft that it comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoleStep {
-    pub command: AdminCommand,
+    pub command: CommandLine,
     /// The group or resource that it concerns or creates.
     pub id: Guid,
     /// The draft's id of that resource; `None` for the group.
@@ -52,13 +53,14 @@ impl RoleStep {
     /// A refusal of this step, at the field that it is about.
     #[must_use]
     pub fn problem(&self, refusal: &Refusal) -> RoleFinding {
-        let none = &Assignments::new();
-        let (common, private) = match &self.command {
-            AdminCommand::CreateResource { properties, parameters, .. } => (properties, parameters),
-            AdminCommand::SetProperties { values, .. } => (values, none),
-            AdminCommand::SetParameters { values, .. } => (none, values),
-            _ => (none, none),
+        let (common, private): (&[String], &[String]) = match &self.command.command {
+            AdminCommand::Resource(ResourceChange::Create { properties, parameters, .. }) => (properties, parameters),
+            AdminCommand::Object(_, ObjectChange::Properties(assign)) => (&assign.values, &[]),
+            AdminCommand::Object(_, ObjectChange::Params(assign)) => (&[], &assign.values),
+            _ => (&[], &[]),
         };
+        let [common, private] = [common, private].map(assignments::to_pairs);
+
         let fact =
             |wanted: &str| refusal.facts.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str());
         // A library gives its reason as text only, and the message around it lists all that was to be set.
@@ -160,6 +162,9 @@ struct Planner<'a> {
     plan: RolePlan,
 }
 
+/// Properties by name, with values as people type them. An empty value resets its property.
+type Assignments = Vec<(String, String)>;
+
 /// The object that a command or a finding is about: the id of a resource, or `None` for the group.
 type Subject<'a> = Option<&'a str>;
 
@@ -169,28 +174,30 @@ impl<'a> Planner<'a> {
         let base = base.as_ref().filter(|_| self.scratch.state.groups.contains_key(&self.group));
         if !self.scratch.state.groups.contains_key(&self.group) {
             let name = self.usable_name(None, &draft.name);
-            if !self.run(None, RolePart::Name, AdminCommand::CreateGroup { name }) {
+            if !self.run(None, RolePart::Name, AdminCommand::Group(GroupChange::Create { name, group_type: None })) {
                 return;
             }
         } else if is_edited(base.map(|base| &base.name), &draft.name, &self.group_name()) {
-            let rename =
-                AdminCommand::Rename { kind: Kind::Group, name: self.group_name(), new_name: draft.name.clone() };
+            let rename = AdminCommand::Object(
+                Kind::Group,
+                ObjectChange::Rename { name: self.group_name(), new_name: draft.name.clone() },
+            );
             self.run(None, RolePart::Name, rename);
         }
         let state = &self.scratch.state;
         let Some(current) = state.groups.get(&self.group).map(|group| RoleDraft::new(state, group)) else { return };
         if is_edited(base.map(|base| &base.preferred_owners), &draft.preferred_owners, &current.preferred_owners) {
             let nodes = draft.preferred_owners.clone();
-            self.run(None, RolePart::Owners, AdminCommand::SetPreferredOwners { group: current.name.clone(), nodes });
+            self.run(
+                None,
+                RolePart::Owners,
+                AdminCommand::Group(GroupChange::Owners { name: current.name.clone(), clear: nodes.is_empty(), nodes }),
+            );
         }
         let values = edited_values(base.map(|base| &base.properties), &draft.properties, &current.properties);
         let values = self.valid_values(None, RolePart::Properties, &group_fields(&self.scratch.state), values);
         if !values.is_empty() {
-            self.run(
-                None,
-                RolePart::Properties,
-                AdminCommand::SetProperties { kind: Kind::Group, name: current.name, values },
-            );
+            self.run(None, RolePart::Properties, AdminCommand::set_properties(Kind::Group, current.name, &values));
         }
     }
 
@@ -214,12 +221,15 @@ impl<'a> Planner<'a> {
         let parameters = self.valid_values(subject, RolePart::Parameters, private, parameters);
         let Some(current) = current else {
             let (name, group) = (self.usable_name(subject, &draft.name), self.group_name());
-            let create = |parameters, properties| AdminCommand::CreateResource {
-                name: name.clone(),
-                group: group.clone(),
-                type_name: draft.resource_type.clone(),
-                parameters,
-                properties,
+            let create = |parameters: Assignments, properties: Assignments| {
+                AdminCommand::Resource(ResourceChange::Create {
+                    name: name.clone(),
+                    group: group.clone(),
+                    resource_type: draft.resource_type.clone(),
+                    parameters: assignments::from_pairs(&parameters),
+                    properties: assignments::from_pairs(&properties),
+                    separate_monitor: false,
+                })
             };
             // Without its properties it may still exist, and the rest of the draft can be checked.
             if !self.run(subject, RolePart::Whole, create(parameters, properties)) {
@@ -235,21 +245,19 @@ impl<'a> Planner<'a> {
             self.plan.problems.push(finding(subject, RolePart::Whole, text));
         }
         if is_edited(base.map(|base| &base.name), &draft.name, &current.name) {
-            let rename =
-                AdminCommand::Rename { kind: Kind::Resource, name: current.name, new_name: draft.name.clone() };
+            let rename = AdminCommand::Object(
+                Kind::Resource,
+                ObjectChange::Rename { name: current.name, new_name: draft.name.clone() },
+            );
             self.run(subject, RolePart::Name, rename);
         }
         let name = self.resource_name(&draft.id);
         if !properties.is_empty() {
-            let set = AdminCommand::SetProperties { kind: Kind::Resource, name: name.clone(), values: properties };
+            let set = AdminCommand::set_properties(Kind::Resource, name.clone(), &properties);
             self.run(subject, RolePart::Properties, set);
         }
         if !parameters.is_empty() {
-            self.run(
-                subject,
-                RolePart::Parameters,
-                AdminCommand::SetParameters { kind: Kind::Resource, name, values: parameters },
-            );
+            self.run(subject, RolePart::Parameters, AdminCommand::set_parameters(Kind::Resource, name, &parameters));
         }
     }
 
@@ -275,7 +283,8 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds a command to the plan, or its refusal to the problems. Returns whether it was accepted.
-    fn run(&mut self, subject: Subject<'_>, part: RolePart, command: AdminCommand) -> bool {
+    fn run(&mut self, subject: Subject<'_>, part: RolePart, command: impl Into<CommandLine>) -> bool {
+        let command = command.into();
         let step = self.step(subject, part, command.clone());
         let Err(refusal) = self.try_run(subject, part, command) else { return true };
         self.plan.problems.push(step.problem(&refusal));
@@ -283,20 +292,25 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds a command to the plan if the copy accepts it.
-    fn try_run(&mut self, subject: Subject<'_>, part: RolePart, command: AdminCommand) -> Result<(), Refusal> {
-        let step = self.step(subject, part, command);
+    fn try_run(
+        &mut self,
+        subject: Subject<'_>,
+        part: RolePart,
+        command: impl Into<CommandLine>,
+    ) -> Result<(), Refusal> {
+        let step = self.step(subject, part, command.into());
         let table = subject.and_then(|id| self.tables.get(&self.change.draft.resource(id)?.resource_type));
         let fields = table.map(|table| table.parameters.as_slice()).unwrap_or_default();
-        let operations = step.command.operations(&self.scratch.state, step.id, fields)?;
+        let operations = step.command.command.operations(&self.scratch.state, step.id, fields)?;
         self.scratch.apply(Command::batch(operations))?;
-        if step.command.wait_target(&self.scratch.state).is_some() {
+        if step.command.wait.is_some() {
             self.scratch.settle();
         }
         self.plan.steps.push(step);
         Ok(())
     }
 
-    fn step(&self, subject: Subject<'_>, part: RolePart, command: AdminCommand) -> RoleStep {
+    fn step(&self, subject: Subject<'_>, part: RolePart, command: CommandLine) -> RoleStep {
         RoleStep { command, id: subject.map_or(self.group, to_guid), resource: subject.map(str::to_owned), part }
     }
 

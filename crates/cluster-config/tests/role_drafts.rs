@@ -135,7 +135,7 @@ fn draft_that_was_applied_in_part_plans_only_the_rest() {
     assert_eq!(steps.len(), 5);
     for (done, step) in steps.iter().enumerate() {
         assert_eq!(plan(&state, &change).steps, steps[done..]);
-        for operation in step.command.operations(&state, step.id, &[]).expect("it was planned") {
+        for operation in step.command.command.operations(&state, step.id, &[]).expect("it was planned") {
             crate::common::apply_command(&mut state, operation);
         }
     }

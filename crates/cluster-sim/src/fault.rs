@@ -8,6 +8,7 @@ use std::fmt;
 
 use cluster_api::Millis;
 use cluster_api::link::LinkQuality;
+use cluster_view::admin_command::verbs::StartNode;
 
 use crate::scenario::quote_name;
 pub use crate::world::health_checks::HealthCheck;
@@ -268,6 +269,17 @@ pub enum Behaviour {
 pub enum Call {
     Online,
     Offline,
+}
+
+impl From<&StartNode> for Fault {
+    fn from(start: &StartNode) -> Fault {
+        let kind = match (start.force_quorum, start.prevent_quorum) {
+            (true, _) => ServiceFault::ForceQuorum,
+            (false, true) => ServiceFault::PreventQuorum,
+            (false, false) => ServiceFault::Start,
+        };
+        Fault::of_node(kind, &start.name)
+    }
 }
 
 impl Fault {

@@ -39,7 +39,11 @@ fn every_fault_is_written_as_it_is_parsed() {
 #[test]
 fn commands_mean_the_same_as_their_short_verbs() {
     for (command, line) in [
-        ("group move Web --node n2", "move Web to n2"),
+        ("group move Web n2", "move Web to n2"),
+        ("node pause n1 --drain --force", "drain n1 force"),
+        ("lab heal", "heal"),
+        ("node start n1 --fix-quorum", "force n1"),
+        ("resource fault App Online fail 5 --once --node n2", "fault App Online fail 5 once on n2"),
         ("group offline Web # a comment with Bob's apostrophe", "offline Web"),
         ("node pause n1", "pause n1"),
         ("node pause n1 --drain", "pause n1 drain"),

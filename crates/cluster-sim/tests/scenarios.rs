@@ -135,7 +135,11 @@ fn parse_errors_give_line_column_and_syntax() {
     let with_line =
         |line: &str| format!("nodes 2\ngroup Web on n1\nresource App in Web\ndisk Q\nshare W\nbegin\n{line}\n");
     for (column, line, parts) in [
-        (1, "jump n1", &["'jump' is neither a keyword", "move", "thaw", "nor a resource (App, Q, W)"][..]),
+        (1, "jump n1", &["'jump' is neither a keyword nor a resource", "move"][..]),
+        (1, "drian n1", &["did you mean 'drain'?"]),
+        (1, "node pause n1", &["did you mean `cluster node`?"]),
+        (1, "group move Web", &["write 'cluster' before it"]),
+        (1, "cluster node pause n1 --drian", &["a similar argument exists: '--drain'"]),
         (13, "move Web to n3", &["'n3' is not the name of a node (known: n1, n2)", "Write: move GROUP"]),
         (8, "  move Wbe to n2", &["'Wbe' is not the name of a group", "Web"]),
         (10, "move Web n2", &["'n2' is unexpected", "Write: move GROUP [to NODE]"]),

@@ -1,5 +1,6 @@
 //! The response to an accepted change, and when an object has settled.
 
+use cluster_api::object::Object;
 use cluster_api::{Guid, NodeId};
 use cluster_engine::state::{ClusterState, DrainStatus, ImportReport, ImportRow, NodeState, ResourceState};
 use serde::{Deserialize, Serialize};
@@ -135,6 +136,17 @@ pub enum SettleStatus {
 }
 
 impl ChangeTarget {
+    /// What to report and wait for after a change of `object`.
+    #[must_use]
+    pub fn of(object: &Object) -> ChangeTarget {
+        match object {
+            Object::Node(id) => ChangeTarget::Node(*id),
+            Object::Group(id) => ChangeTarget::Group(*id),
+            Object::Resource(id) => ChangeTarget::Resource(*id),
+            _ => ChangeTarget::Setting,
+        }
+    }
+
     /// Whether the object has settled. A deleted object has.
     #[must_use]
     pub fn settle_status(self, state: &ClusterState) -> SettleStatus {

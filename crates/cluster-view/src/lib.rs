@@ -26,6 +26,7 @@ mod node;
 mod notices;
 pub mod operational_log;
 mod quorum;
+mod quorum_change;
 mod refusal;
 mod registry;
 pub mod request;

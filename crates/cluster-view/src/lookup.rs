@@ -46,3 +46,11 @@ pub fn resource_type<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Reso
 pub fn node_name(state: &ClusterState, id: NodeId) -> String {
     state.nodes.get(&id).map_or_else(|| id.to_string(), |n| n.config.name.clone())
 }
+
+/// Finds a group by name, or failing that a group set.
+///
+/// # Errors
+/// There is neither.
+pub fn provider(state: &ClusterState, name: &str) -> Result<Object, Refusal> {
+    state.find_object(Kind::Group, name).or_else(|_| state.find_object(Kind::GroupSet, name))
+}

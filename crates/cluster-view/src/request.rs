@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use clap::ValueEnum;
+use cluster_api::Failback;
 use serde::{Deserialize, Serialize};
 
 use crate::RegistryValue;
@@ -56,16 +58,40 @@ pub struct Resume {
 }
 
 /// `-Failback` of Resume-ClusterNode.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[value(rename_all = "PascalCase")]
 pub enum FailbackMode {
-    /// Leave them where they are.
+    /// Do not fail groups back
     #[default]
+    #[value(alias = "nofailback", alias = "none")]
     NoFailback,
-    /// Bring them back now.
+    /// Fail groups back immediately
+    #[value(alias = "immediate")]
     Immediate,
-    /// Follow each group's failback policy.
+    /// Fail back the groups that are configured to allow failback. Groups that are on a paused node also fail back. The
+    /// failback window is ignored
+    #[value(alias = "policy")]
     Policy,
+}
+
+impl From<FailbackMode> for Failback {
+    fn from(mode: FailbackMode) -> Failback {
+        match mode {
+            FailbackMode::NoFailback => Failback::None,
+            FailbackMode::Immediate => Failback::Immediate,
+            FailbackMode::Policy => Failback::Policy,
+        }
+    }
+}
+
+/// A command of the program `cluster` that changes the cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct RunCommand {
+    /// The arguments without the program's name, such as `node`, `drain` and `n1`.
+    pub words: Vec<String>,
 }
 
 /// A new group.
@@ -100,16 +126,17 @@ pub struct NewRule {
 }
 
 /// `-RuleType` of New-ClusterAffinityRule.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[value(rename_all = "PascalCase")]
 pub enum RuleType {
-    /// On nodes of one fault domain.
+    /// Keep the groups in the same fault domain
     SameFaultDomain = 1,
-    /// On one node.
+    /// Keep the groups on the same node
     SameNode = 2,
-    /// On nodes of different fault domains.
+    /// Keep the groups in different fault domains
     DifferentFaultDomain = 3,
-    /// On different nodes.
+    /// Keep the groups on different nodes
     DifferentNode = 4,
 }
 

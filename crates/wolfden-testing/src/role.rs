@@ -104,7 +104,8 @@ impl Cluster {
         let hosted = names.resources.iter().filter(|name| self.hosted_id(name).is_some());
         names.devices = hosted.map(|name| (name.clone(), Witness::Disk)).collect();
         if let Ok(StepKind::Action(Action::Operation(operation))) = parse_line(line, names)
-            && let [AdminCommand::SetQuorum { witness: Some(name), .. }] = operation.commands.as_slice()
+            && let Some(AdminCommand::SetQuorum(options)) = operation.single_command()
+            && let Some(name) = options.witness()
         {
             self.add_device(self.resource_id(name));
         }

@@ -23,6 +23,8 @@ use cluster_sim::fault::{self, Behaviour, EntryPointFault};
 use cluster_sim::scenario::log_entry::Entry;
 use cluster_sim::scenario::script::{AdminCommand, AdminRequest, Condition, Moment, Setup};
 use cluster_sim::scenario::{self, Runner, SimError, SimRunner};
+use cluster_view::admin_command::assignments;
+use cluster_view::admin_command::verbs::{Assign, ObjectChange};
 use resapi::Value;
 
 pub use cluster_sim::scenario::{Failure, Report, Verdict};
@@ -186,11 +188,12 @@ impl Runner for LibraryRunner<'_> {
     }
 
     fn execute(&mut self, operation: &AdminRequest, text: &str) -> Result<Result<(), RequestError>, StepError> {
-        if let [AdminCommand::SetParameters { name: resource, values, .. }] = operation.commands.as_slice()
+        if let Some(AdminCommand::Object(_, ObjectChange::Params(Assign { name: resource, values }))) =
+            operation.single_command()
             && self.0.hosted_id(resource).is_some()
         {
             self.0.log_action(text);
-            return self.set_private(resource, values);
+            return self.set_private(resource, &assignments::to_pairs(values));
         }
         self.simulate(|runner| runner.execute(operation, text))
     }

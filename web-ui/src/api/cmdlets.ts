@@ -1,5 +1,5 @@
 /** Translates the dashboard's `cluster` commands into FailoverClusters cmdlets, which also work on Windows. */
-import { matchTemplate, splitArgs } from './command-parser';
+import { splitArgs } from './command-parser';
 
 /** A command line and its cmdlet. Words in capitals are placeholders, as in `command-parser.ts`. */
 export const CMDLETS: readonly (readonly [command: string, cmdlet: string])[] = [
@@ -165,4 +165,33 @@ const setProperties = (object: string, assignments: readonly string[]) =>
 function setParameters(object: string, assignments: readonly string[]): string | undefined {
   const entries = formatAssignments(assignments);
   return entries && `${object} | Set-ClusterParameter -Multiple @{ ${entries.join('; ')} }`;
+}
+
+const isPlaceholder = (word: string) => /^[A-Z]+(\.\.\.)?$/.test(word);
+
+/** The values of the placeholders, or null if the arguments do not match the template. */
+function matchTemplate(template: string, args: readonly string[]): Map<string, string[]> | null {
+  const bindings = new Map<string, string[]>();
+  const rest = [...args];
+  const tokens = template.split(' ');
+  // Options may appear anywhere.
+  for (let i = 0; i < tokens.length; i++) {
+    const word = tokens[i] ?? '';
+    const option = word.replace(/[[\]]/g, '');
+    if (!option.startsWith('--')) continue;
+    const index = rest.indexOf(option);
+    const placeholder = isPlaceholder(tokens[i + 1] ?? '') ? tokens[i + 1] : undefined;
+    if (index === -1 && word === option) return null;
+    const [, value] = index === -1 ? [] : rest.splice(index, placeholder === undefined ? 1 : 2);
+    if (placeholder === undefined) bindings.set(option, [String(index !== -1)]);
+    else if (value === undefined) return null;
+    else bindings.set(placeholder, [value]);
+    tokens.splice(i--, placeholder === undefined ? 1 : 2);
+  }
+  for (const word of tokens) {
+    const values = word.endsWith('...') ? rest.splice(0) : rest.splice(0, 1);
+    if (values.length === 0 || (!isPlaceholder(word) && values[0] !== word)) return null;
+    if (isPlaceholder(word)) bindings.set(word, values);
+  }
+  return rest.length === 0 ? bindings : null;
 }

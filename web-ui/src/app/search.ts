@@ -45,7 +45,12 @@ const TASKS: SearchResult[] = [
     href: '#/new/role',
     keywords: 'new create add group resource service add-clustergroup',
   },
-  { text: 'Register a resource type', icon: 'plus', href: '#/new/type', keywords: 'create new add library dll' },
+  {
+    text: 'Register a resource type',
+    icon: 'plus',
+    href: '#/new/type',
+    keywords: 'create new add library dll restype',
+  },
   {
     text: 'Validate Cluster',
     icon: 'check',
@@ -65,7 +70,7 @@ const TASKS: SearchResult[] = [
     keywords: 'cluster start forcequorum fixquorum disaster recovery',
   },
   { text: 'Add Node', icon: 'plus', href: '#/nodes', keywords: 'add-clusternode' },
-  { text: 'Add Disk', icon: 'plus', href: '#/disks', keywords: 'add-clusterdisk' },
+  { text: 'Add Disk', icon: 'plus', href: '#/disks', keywords: 'lab add-disk add-clusterdisk' },
   { text: 'Import or export', icon: 'import', href: '#/registry/files', keywords: 'backup restore file reg' },
 ];
 const PAGES: SearchResult[] = [
@@ -160,12 +165,12 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
   const matches = candidates(words, extras)
     .filter(({ text, keywords = '' }) => words.every((word) => `${text} ${keywords}`.toLowerCase().includes(word)))
     .sort((a, b) => tier(a) - tier(b) || rank(a) - rank(b));
-  const command = parseCommand(query);
+  const command = parseCommand(query, cluster.lab !== null);
   const created = createdObject(query);
   const typed = command && {
-    text: command.label,
+    text: command.action.label,
     note: 'as typed',
-    action: command,
+    action: command.action,
     href: created ? objectHref(created.Kind, created.Name) : undefined,
   };
   const completions = completeCommand(query).map((line) => ({
@@ -173,8 +178,13 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     note: 'complete this command',
     completion: `${line.split(' ').slice(0, 2).join(' ')} `,
   }));
+  const results = [...matches];
+  if (typed === null) results.push(...completions);
+  else if (command?.isCertain) results.unshift(typed);
+  // A short form such as "cut n2 n3" usually finds the same action in a menu.
+  else if (!matches.some(({ action }) => action !== undefined)) results.push(typed);
   return [
-    ...(typed === null ? [...matches, ...completions] : [typed, ...matches]).slice(0, MAX_RESULTS),
+    ...results.slice(0, MAX_RESULTS),
     { text: `Search the log for “${query.trim()}”`, icon: 'search', href: href(['log'], { text: query.trim() }) },
   ];
 }

@@ -3,7 +3,7 @@
 export const quoteName = (name: string): string => (/^[\w.=-]+$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`);
 
 const DANGEROUS =
-  /^(cluster (node|group|resource) )?(kill|freeze|stop|pause|evict|fail|offline|restart|move|delete|cut|quorum|force) /;
+  /^(cluster (node|group|role|resource|res|lab) )?(kill|freeze|unplug|partition|stop|pause|drain|evict|fail|offline|restart|move|delete|cut|quorum|force) /;
 
 /** The scenario lines of an action that can interrupt a role or cost quorum; null for any other. */
 export function dangerousLines(lines: string[] = []): string[] | null {
@@ -12,7 +12,8 @@ export function dangerousLines(lines: string[] = []): string[] | null {
 
 /** Whether a line configures the cluster, so that it is no fault to forecast. */
 export const isConfiguration = (line: string): boolean =>
-  /^(cluster|join|set|depend|rule) /.test(line) && !/^cluster (node (pause|evict)|group move) /.test(line);
+  /^(cluster|join|set|depend|rule) /.test(line) &&
+  !/^cluster (node (pause|drain|evict|stop|start)|(group|role) move|lab (?!add)\w+) /.test(line);
 
 const unquote = (name: string) => name.replaceAll('"', '');
 const DESCRIPTIONS: [RegExp, (...match: string[]) => string][] = [
@@ -36,6 +37,7 @@ const DESCRIPTIONS: [RegExp, (...match: string[]) => string][] = [
   [/^move (.+) to (\S+)$/, (group, node) => `${group} moves to ${node}`],
   [/^move (.+)$/, (group) => `${group} is moved`],
   [/^pause (\S+) drain$/, (node) => `${node} is drained`],
+  [/^drain (\S+)$/, (node) => `${node} is drained`],
   [/^pause (\S+)$/, (node) => `${node} is paused`],
   [/^resume (\S+)/, (node) => `${node} is resumed`],
   [/^stop (.+)$/, (node) => `${node} is stopped`],
@@ -57,8 +59,8 @@ const DESCRIPTIONS: [RegExp, (...match: string[]) => string][] = [
 /** `kill n1` becomes `n1 dies`. */
 export function describeAction(action: string): string {
   for (const [pattern, format] of DESCRIPTIONS) {
-    const match = pattern.exec(action);
+    const match = pattern.exec(action.replace(/^cluster lab /, ''));
     if (match !== null) return format(...match.slice(1).map((part) => unquote(part ?? '')));
   }
-  return action;
+  return action.startsWith('cluster ') ? `you run ${action}` : action;
 }

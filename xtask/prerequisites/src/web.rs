@@ -16,10 +16,11 @@ pub const SIMULATOR_LOG: &str = "web-ui/generated/simulator.log";
 const SIMULATOR: &str = "engine.wasm";
 
 /// What vite reads, relative to `web-ui`, apart from `public`.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
     "../docs/reference/scenario-language.md",
     "../examples/scenarios",
     "src",
+    "commands.json",
     "index.html",
     "package.json",
     "package-lock.json",

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::{CallableEntryPoint, CommonVerb, DependencyVerb, InjectFault, Named, Trace};
+use super::{CommonVerb, DependencyVerb, GroupChange, Named, ResourceChange, Trace, TypeChange};
 
 /// `cluster group`
 #[derive(Subcommand, Debug, Clone, PartialEq)]
@@ -15,67 +15,8 @@ pub enum Group {
         #[arg(long, value_name = "NODE")]
         node: Option<String>,
     },
-    /// Create an empty group
-    Create {
-        /// The group name
-        name: String,
-        /// The numeric group type (the GroupType property)
-        #[arg(long = "type", value_name = "NUMBER")]
-        group_type: Option<u32>,
-    },
-    /// Delete a group
-    Delete {
-        /// Name or ID
-        name: String,
-        /// Also delete its resources
-        #[arg(long)]
-        force: bool,
-    },
-    /// Bring a group online
-    Online {
-        /// Name or ID
-        name: String,
-        /// The node on which to bring the group online
-        #[arg(long, value_name = "NODE")]
-        node: Option<String>,
-        /// Proceed even if a resource is locked by its library
-        #[arg(long)]
-        ignore_locked: bool,
-    },
-    /// Take a group offline
-    Offline {
-        /// Name or ID
-        name: String,
-        /// Proceed even if a resource is locked by its library
-        #[arg(long)]
-        ignore_locked: bool,
-    },
-    /// Move a group to a given node or to the best possible node
-    Move {
-        /// Name or ID
-        name: String,
-        /// The destination node
-        #[arg(value_name = "NODE")]
-        to: Option<String>,
-        /// The destination node
-        #[arg(long, value_name = "NODE", conflicts_with = "to")]
-        node: Option<String>,
-        /// Proceed even if a resource is locked by its library
-        #[arg(long)]
-        ignore_locked: bool,
-    },
-    /// Cancel a move while the group's resources are still going offline
-    Cancel(Named),
-    /// Show or set a group's preferred owners
-    Owners {
-        /// Name or ID
-        name: String,
-        /// The nodes in order of preference
-        nodes: Vec<String>,
-        /// Clear the list of preferred owners
-        #[arg(long, conflicts_with = "nodes")]
-        clear: bool,
-    },
+    #[command(flatten)]
+    Change(GroupChange),
     /// Show which node a group would fail over to, and why
     Placement(Named),
     /// Dependency subcommands
@@ -95,54 +36,8 @@ pub enum Resource {
         #[arg(long, value_name = "GROUP")]
         group: Option<String>,
     },
-    /// Create a resource in the Offline state
-    Create {
-        /// The resource name
-        name: String,
-        /// The group to add the resource to
-        #[arg(long, value_name = "GROUP")]
-        group: String,
-        /// The resource type
-        #[arg(long = "type", value_name = "TYPE")]
-        resource_type: String,
-        /// Set a private property as NAME=VALUE. You can repeat this option
-        #[arg(long = "param", value_name = "NAME=VALUE")]
-        parameters: Vec<String>,
-        /// Set a common property as NAME=VALUE. You can repeat this option
-        #[arg(long = "property", value_name = "NAME=VALUE")]
-        properties: Vec<String>,
-        /// Run the resource in a separate Resource Monitor
-        #[arg(long)]
-        separate_monitor: bool,
-    },
-    /// Delete a resource
-    Delete(Named),
-    /// Bring a resource and its dependencies online
-    Online {
-        /// Name or ID
-        name: String,
-        /// Proceed even if a resource is locked by its library
-        #[arg(long)]
-        ignore_locked: bool,
-    },
-    /// Take a resource and its dependents offline
-    Offline {
-        /// Name or ID
-        name: String,
-        /// Terminate the resource instead of stopping it gracefully
-        #[arg(long)]
-        force: bool,
-        /// Restart the dependent resources automatically when this resource comes back online
-        #[arg(long)]
-        temporary: bool,
-        /// Proceed even if a resource is locked by its library
-        #[arg(long)]
-        ignore_locked: bool,
-    },
-    /// Simulate a resource failure to test the restart and failover policies
-    Fail(Named),
-    /// Take a resource offline and bring it back online
-    Restart(Named),
+    #[command(flatten)]
+    Change(ResourceChange),
     /// Show or set maintenance mode, which keeps a disk online while its volume is unavailable
     Maintenance {
         /// Name or ID
@@ -155,62 +50,8 @@ pub enum Resource {
     /// Show a trace of the calls to a resource's entry points. The trace also includes the resource's status reports,
     /// Cluster API calls, log lines and warnings
     Trace(Trace),
-    /// Call one of a resource's entry points on the node that owns the resource. The result of the call can change the
-    /// resource's state. To call ResourceControl, use `cluster resource control`
-    Call {
-        /// Name or ID
-        name: String,
-        /// The entry point
-        #[arg(value_enum, ignore_case = true)]
-        entry_point: CallableEntryPoint,
-    },
-    /// Show, inject or clear faults in a resource's entry points (labs only)
-    Fault(InjectFault),
-    /// Show or set a resource's dependency expression
-    #[command(about = "Show or set a resource's dependency expression, such as \"[IP] and ([A] or [B])\"")]
-    Depend {
-        /// Name or ID
-        name: String,
-        /// The dependency expression, or "" to remove all dependencies
-        expression: Option<String>,
-    },
-    /// Add a dependency
-    AddDependency {
-        /// Name or ID
-        name: String,
-        /// The resource that must be online first
-        provider: String,
-    },
-    /// Remove a dependency
-    RemoveDependency {
-        /// Name or ID
-        name: String,
-        /// The resource to remove from the list of dependencies
-        provider: String,
-    },
     /// List a resource's possible owners
     Owners(Named),
-    /// Add a possible owner
-    AddOwner {
-        /// Name or ID
-        name: String,
-        /// The node
-        node: String,
-    },
-    /// Remove a possible owner
-    RemoveOwner {
-        /// Name or ID
-        name: String,
-        /// The node
-        node: String,
-    },
-    /// Move a resource to another group. All resources in the same dependency tree are also moved
-    MoveGroup {
-        /// Name or ID
-        name: String,
-        /// The group
-        group: String,
-    },
     /// List a resource's registry checkpoints, which are local registry keys that move with the resource from node to
     /// node
     Checkpoints(Named),
@@ -274,8 +115,8 @@ pub enum Restype {
     /// Reload a library after you rebuild it. The nodes load the new version one at a time. Groups that use the library
     /// are moved or restarted
     Reload(Named),
-    /// Unregister an unused resource type
-    Unregister(Named),
+    #[command(flatten)]
+    Change(TypeChange),
     /// Subcommands shared by all object types
     #[command(flatten)]
     Each(CommonVerb),

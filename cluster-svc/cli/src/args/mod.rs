@@ -7,11 +7,13 @@ use std::ffi::OsString;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
-use anyhow::{Context, ensure};
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use anyhow::ensure;
+use clap::{Args, Parser, Subcommand};
 use cluster_api::WindowsVersion;
+use cluster_api::rpc::Kind;
 use cluster_engine::state::properties::{Profile, Timing};
 use cluster_lab::{MAX_DISKS, MAX_NODES};
+use cluster_view::admin_command::{AdminCommand, parse_wait_seconds};
 
 use cluster_server::cmrp::ForeignClients;
 use cluster_server::rest::exposure::PublicUrl;
@@ -45,15 +47,18 @@ fn parse_listen_address(text: &str) -> Result<ListenAddress, &'static str> {
 #[cfg(test)]
 mod tests;
 
+pub use cluster_view::admin_command::WAIT_FOREVER;
+pub use cluster_view::admin_command::verbs::*;
+
 pub use self::arbitration::{Arbitration, ArbitrationTest};
 pub use self::cluster_exe::Exe;
 pub use self::configuration::{Apply, Export, Import};
 pub use self::dll::{BuildDll, Dll, GuardArgs, GuardModeArg, Inspect, LibraryTest, VerifierArgs};
-pub use self::entry_points::{CallableEntryPoint, FaultArg, InjectFault, Trace};
+pub use self::entry_points::Trace;
 pub use self::groups_and_resources::{Group, LanguageArg, NewType, Resource, Restype, SwitchArg};
-pub use self::node_run_and_join::{BackUpNode, Folder, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
-pub use self::objects::{AffinityRule, CommonVerb, DependencyVerb, GroupSet, Interface, Network, RuleType};
-pub use self::quorum::{Examined, ModelArg, Quorum, SetQuorum, StorageAccount, Validate, Witness};
+pub use self::node_run_and_join::{BackUpNode, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
+pub use self::objects::{AffinityRule, CommonVerb, GroupSet, Interface, Network};
+pub use self::quorum::{Examined, ModelArg, Quorum, Validate, Witness};
 pub use self::simulator::{
     Availability, Heartbeats, MAX_STORMS, Merge, Run, Scenario, Shard, Sim, Study, StudyKind, StudyOutputs, StudyRuns,
     WhatIf,
@@ -117,16 +122,6 @@ pub struct Repair {
     /// Rebuild the cluster from the journal. Without this option, nothing is changed
     #[arg(long)]
     pub write: bool,
-}
-
-/// `--wait done`, in seconds: more than a century.
-pub const WAIT_FOREVER: u32 = u32::MAX;
-
-fn parse_wait_seconds(text: &str) -> anyhow::Result<u32> {
-    if text == "done" {
-        return Ok(WAIT_FOREVER);
-    }
-    text.parse().context("expected a number of seconds, or done")
 }
 
 /// The top-level commands.
@@ -300,6 +295,50 @@ pub enum Command {
     },
 }
 
+impl From<AdminCommand> for Command {
+    fn from(command: AdminCommand) -> Command {
+        match command {
+            AdminCommand::StartCluster => Command::Start(Folder::default()),
+            AdminCommand::StopCluster => Command::Stop,
+            AdminCommand::UpdateFunctionalLevel => Command::UpdateFunctionalLevel,
+            AdminCommand::SetQuorum(options) => Command::Quorum(Quorum::Set(*options)),
+            AdminCommand::Node(change) => Command::Node(Node::Change(change)),
+            AdminCommand::Group(change) => Command::Group(Group::Change(change)),
+            AdminCommand::Resource(change) => Command::Resource(Resource::Change(change)),
+            AdminCommand::Restype(change) => Command::Restype(Restype::Change(change)),
+            AdminCommand::GroupSet(change) => Command::GroupSet(GroupSet::Change(change)),
+            AdminCommand::AffinityRule(change) => Command::AffinityRule(AffinityRule::Change(change)),
+            AdminCommand::Network(change) => Command::Network(Network::Change(change)),
+            AdminCommand::Disk(change) => Command::Disk(Disk::Change(change)),
+            AdminCommand::Lab(change) => Command::Lab(Lab::Change(change)),
+            AdminCommand::Dependency(Kind::GroupSet, verb) => Command::GroupSet(GroupSet::Depend(verb)),
+            AdminCommand::Dependency(_, verb) => Command::Group(Group::Depend(verb)),
+            AdminCommand::Object(kind, change) => Command::for_object(kind, change),
+        }
+    }
+}
+
+impl Command {
+    fn for_object(kind: Kind, change: ObjectChange) -> Command {
+        let verb = CommonVerb::Change(change.clone());
+        match kind {
+            Kind::Cluster => match change {
+                ObjectChange::Rename { new_name, .. } => Command::Rename { new_name },
+                ObjectChange::Properties(Assign { values, .. }) => Command::Properties(Assignments { values }),
+                ObjectChange::Params(Assign { values, .. }) => Command::Params(Assignments { values }),
+            },
+            Kind::Node => Command::Node(Node::Each(verb)),
+            Kind::Group => Command::Group(Group::Each(verb)),
+            Kind::Resource => Command::Resource(Resource::Each(verb)),
+            Kind::ResourceType => Command::Restype(Restype::Each(verb)),
+            Kind::GroupSet => Command::GroupSet(GroupSet::Each(verb)),
+            Kind::AffinityRule => Command::AffinityRule(AffinityRule::Each(verb)),
+            Kind::Network => Command::Network(Network::Each(verb)),
+            Kind::NetInterface => Command::Interface(Interface::Each(verb)),
+        }
+    }
+}
+
 /// `cluster pwsh`
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Pwsh {
@@ -310,33 +349,6 @@ pub struct Pwsh {
     /// interactive session
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     pub arguments: Vec<OsString>,
-}
-
-/// One object by name.
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct Named {
-    /// Name or ID
-    pub name: String,
-}
-
-/// NAME=VALUE for one object. Without any: show.
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct Assign {
-    /// The name or ID of the object. To show the properties of all objects, specify "*"
-    pub name: String,
-    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To show a property,
-    /// specify only its name. Separate list items with commas
-    #[arg(value_name = "NAME=VALUE")]
-    pub values: Vec<String>,
-}
-
-/// NAME=VALUE. Without any: show.
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct Assignments {
-    /// To set a property, use NAME=VALUE or NAME:TYPE=VALUE. To reset a property, use `NAME=`. To show a property,
-    /// specify only its name
-    #[arg(value_name = "NAME=VALUE")]
-    pub values: Vec<String>,
 }
 
 /// `cluster node`
@@ -354,72 +366,11 @@ pub enum Node {
     Backup(BackUpNode),
     /// Restore a cluster from a backup and start a node on this machine. All previously issued tokens are revoked
     Restore(RestoreNode),
-    /// Pause a node so that it accepts no new groups, and optionally drain it
-    Pause {
-        /// Name or ID
-        name: String,
-        /// Move the node's groups to other nodes
-        #[arg(long)]
-        drain: bool,
-        /// Also move locked groups. If no other node can run a group, the group is moved and left offline
-        #[arg(long, visible_alias = "force-drain", requires = "drain")]
-        force: bool,
-        /// The node to move the groups to
-        #[arg(long, value_name = "NODE", requires = "drain")]
-        target: Option<String>,
-    },
-    /// Resume a paused node
-    Resume {
-        /// Name or ID
-        name: String,
-        /// Whether to fail back the groups that were moved when the node was drained
-        #[arg(long, value_enum, default_value_t = Failback::NoFailback)]
-        failback: Failback,
-    },
-    /// Start the Cluster service on a node. Outside a lab, run this command on one of the cluster's machines
-    Start(StartNode),
-    /// Stop the Cluster service on a node gracefully
-    Stop(Named),
-    /// Evict a node from the cluster. If you add the node again, the cluster treats it as a new node
-    Evict(Named),
+    #[command(flatten)]
+    Change(NodeChange),
     /// Subcommands shared by all object types
     #[command(flatten)]
     Each(CommonVerb),
-}
-
-/// `cluster node start`, with the switches of Start-ClusterNode.
-#[derive(Args, Debug, Clone, Default, PartialEq)]
-pub struct StartNode {
-    /// Name or ID
-    pub name: String,
-    /// Start without quorum and make this node's configuration authoritative (-FQ)
-    #[arg(long, visible_alias = "fix-quorum", conflicts_with = "prevent_quorum")]
-    pub force_quorum: bool,
-    /// Allow the node to join a running cluster, but prevent it from forming a cluster (-PQ)
-    #[arg(long)]
-    pub prevent_quorum: bool,
-    /// Clear the node's quarantine first (-CQ)
-    #[arg(long)]
-    pub clear_quarantine: bool,
-    /// The node folder
-    #[command(flatten)]
-    pub folder: Folder,
-}
-
-/// `-Failback` of Resume-ClusterNode.
-#[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
-#[value(rename_all = "PascalCase")]
-pub enum Failback {
-    /// Do not fail groups back
-    #[value(alias = "nofailback", alias = "none")]
-    NoFailback,
-    /// Fail groups back immediately
-    #[value(alias = "immediate")]
-    Immediate,
-    /// Fail back the groups that are configured to allow failback. Groups that are on a paused node also fail back. The
-    /// failback window is ignored
-    #[value(alias = "policy")]
-    Policy,
 }
 
 /// `cluster registry`
@@ -633,19 +584,8 @@ pub enum Disk {
         #[arg(long)]
         name: Option<String>,
     },
-    /// Convert a disk in Available Storage to a Cluster Shared Volume
-    Share {
-        /// The disk's resource
-        resource: String,
-        /// The volume name. This name is also used for the volume's group and for the volume's folder in ClusterStorage
-        /// [default: VolumeN]
-        volume: Option<String>,
-    },
-    /// Return a Cluster Shared Volume to Available Storage without deleting the files on the volume
-    Unshare {
-        /// The disk's resource
-        resource: String,
-    },
+    #[command(flatten)]
+    Change(DiskChange),
 }
 
 /// What a new lab emulates.
@@ -689,14 +629,6 @@ fn parse_subnet(text: &str) -> anyhow::Result<SubnetNodes> {
     Ok(SubnetNodes(names))
 }
 
-/// The rest of a fault's line.
-#[derive(Args, Debug, Clone, PartialEq)]
-pub struct FaultTarget {
-    /// The target of the fault. Use the same syntax as in scenarios and `cluster what-if`
-    #[arg(value_name = "TARGET", required = true)]
-    pub words: Vec<String>,
-}
-
 fn parse_node_prefix(text: &str) -> anyhow::Result<String> {
     let is_valid = text.starts_with(|ch: char| ch.is_ascii_alphabetic())
         && text.len() <= 12
@@ -735,15 +667,8 @@ pub enum Lab {
     Show,
     /// List your running labs on this computer
     List,
-    /// Add a new or previously evicted node to the cluster
-    Add {
-        /// The node name: 1 to 15 letters, digits, hyphens and underscores [default: the next numbered name, such as
-        /// n4]
-        name: Option<String>,
-        /// The subnet number for the new node, if the lab has subnets. Subnet 1 is 127.1.0.0
-        #[arg(long = "subnet", value_name = "NUMBER", value_delimiter = ',')]
-        subnets: Vec<u8>,
-    },
+    #[command(flatten)]
+    Change(LabChange),
     /// Delete an evicted node's folder, including its log
     Remove(Named),
     /// Attach another spare disk to all nodes
@@ -761,60 +686,4 @@ pub enum Lab {
         #[arg(long)]
         witness: bool,
     },
-    /// Power off nodes or a whole site. The nodes stay off until you start them again
-    #[command(override_usage = "cluster lab kill [service of] NODE...\n       \
-        cluster lab kill site SITE")]
-    Kill(FaultTarget),
-    /// Freeze nodes to simulate a hung machine or a suspended virtual machine
-    #[command(override_usage = "cluster lab freeze [service of] NODE...")]
-    Freeze(FaultTarget),
-    /// Thaw frozen nodes
-    #[command(override_usage = "cluster lab thaw NODE...")]
-    Thaw(FaultTarget),
-    /// Start nodes or restore power to a site
-    #[command(override_usage = "cluster lab start NODE... [--rebuild]\n       \
-        cluster lab start site SITE")]
-    Start {
-        #[command(flatten)]
-        target: FaultTarget,
-        /// Rebuild a node's damaged or lost store by copying data from the other nodes. The command first saves a copy
-        /// of the node's existing store
-        #[arg(long)]
-        rebuild: bool,
-    },
-    /// Stop nodes gracefully
-    #[command(override_usage = "cluster lab stop NODE...")]
-    Stop(FaultTarget),
-    /// Disconnect a link, a network, a site or a storage path
-    ///
-    /// To cut a link in only one direction, write `to` between the node names.
-    #[command(override_usage = "cluster lab cut NODE [to] NODE\n       \
-        cluster lab cut network NUMBER [of NODE | NODE NODE]\n       \
-        cluster lab cut site SITE [SITE]\n       \
-        cluster lab cut storage of NODE...\n       \
-        cluster lab cut witness")]
-    Cut(FaultTarget),
-    /// Restore a connection that was cut. Use `restore all` to restore every link and cable
-    #[command(override_usage = "cluster lab restore NODE [to] NODE\n       \
-        cluster lab restore network NUMBER [of NODE | NODE NODE]\n       \
-        cluster lab restore site SITE [SITE]\n       \
-        cluster lab restore storage of NODE...\n       \
-        cluster lab restore witness\n       \
-        cluster lab restore all")]
-    Restore(FaultTarget),
-    /// Unplug a node's network cables. The node detects the disconnection immediately
-    #[command(override_usage = "cluster lab unplug NODE")]
-    Unplug(FaultTarget),
-    /// Plug a node's network cables back in
-    #[command(override_usage = "cluster lab plug NODE")]
-    Plug(FaultTarget),
-    /// Split the nodes into partitions that cannot reach each other
-    #[command(override_usage = "cluster lab partition NODE... '|' NODE...")]
-    Partition(FaultTarget),
-    /// Set the one-way latency, jitter and loss between two sites. Omitted values are set to 0
-    #[command(override_usage = "cluster lab link SITE SITE [latency TIME] [jitter TIME] [loss PERCENT]")]
-    Link(FaultTarget),
-    /// Restore all links, cables and storage paths. This command also starts or thaws every node, and lists what is
-    /// still failed
-    Heal,
 }

@@ -9,6 +9,8 @@ use cluster_api::WindowsVersion;
 use cluster_server::cmrp::ForeignClients;
 use cluster_server::startup::ClusterAddress;
 
+use super::Folder;
+
 /// Default port for node-to-node traffic: that of the Windows Cluster service.
 const NODE_PORT: u16 = 3343;
 
@@ -39,15 +41,6 @@ pub struct Machine {
     /// Set up the node and exit. You can start the node later, for example with systemd
     #[arg(long)]
     pub setup: bool,
-}
-
-/// Where a node keeps everything.
-#[derive(Args, Debug, Clone, Default, PartialEq)]
-pub struct Folder {
-    /// The node folder. For the root user, the default is /var/lib/wolfden/node. For other users, the default is in the
-    /// user's state folder
-    #[arg(long, value_name = "FOLDER")]
-    pub dir: Option<PathBuf>,
 }
 
 /// `cluster node run`

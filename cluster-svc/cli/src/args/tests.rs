@@ -55,7 +55,10 @@ fn arguments_of_labs_are_parsed() {
     check(&["up", "--dir", "d", "--rebuild", "n2"], up(Some(Some(s("n2")))));
     check(
         &["lab", "start", "n2", "--rebuild"],
-        Command::Lab(Lab::Start { target: FaultTarget { words: vec![s("n2")] }, rebuild: true }),
+        Command::Lab(Lab::Change(args::LabChange::Start {
+            target: FaultTarget { words: vec![s("n2")] },
+            rebuild: true,
+        })),
     );
 }
 
@@ -66,27 +69,49 @@ fn arguments_are_parsed() {
     check(&["node", "list"], Command::Node(Node::List));
     check(
         &["node", "pause", "n1", "--drain", "--target", "n2"],
-        Command::Node(Node::Pause { name: s("n1"), drain: true, force: false, target: Some(s("n2")) }),
+        Command::Node(Node::Change(args::NodeChange::Pause {
+            name: s("n1"),
+            drain: true,
+            force: false,
+            target: Some(s("n2")),
+        })),
     );
     check(
         &["node", "pause", "n1", "--drain", "--force"],
-        Command::Node(Node::Pause { name: s("n1"), drain: true, force: true, target: None }),
+        Command::Node(Node::Change(args::NodeChange::Pause { name: s("n1"), drain: true, force: true, target: None })),
     );
     check(
         &["node", "resume", "n1", "--failback", "immediate"],
-        Command::Node(Node::Resume { name: s("n1"), failback: args::Failback::Immediate }),
+        Command::Node(Node::Change(args::NodeChange::Resume {
+            name: s("n1"),
+            failback: cluster_view::request::FailbackMode::Immediate,
+        })),
     );
     check(
         &["group", "move", "SQL", "--node", "n2"],
-        Command::Group(Group::Move { name: s("SQL"), to: None, node: Some(s("n2")), ignore_locked: false }),
+        Command::Group(Group::Change(args::GroupChange::Move {
+            name: s("SQL"),
+            to: None,
+            node: Some(s("n2")),
+            ignore_locked: false,
+        })),
     );
     check(
         &["group", "move", "SQL", "n2"],
-        Command::Group(Group::Move { name: s("SQL"), to: Some(s("n2")), node: None, ignore_locked: false }),
+        Command::Group(Group::Change(args::GroupChange::Move {
+            name: s("SQL"),
+            to: Some(s("n2")),
+            node: None,
+            ignore_locked: false,
+        })),
     );
     check(
         &["group", "owners", "SQL", "n1", "n2"],
-        Command::Group(Group::Owners { name: s("SQL"), nodes: vec![s("n1"), s("n2")], clear: false }),
+        Command::Group(Group::Change(args::GroupChange::Owners {
+            name: s("SQL"),
+            nodes: vec![s("n1"), s("n2")],
+            clear: false,
+        })),
     );
     check(
         &[
@@ -102,26 +127,43 @@ fn arguments_are_parsed() {
             "--param",
             "Port=1",
         ],
-        Command::Resource(Resource::Create {
+        Command::Resource(Resource::Change(args::ResourceChange::Create {
             name: s("IP"),
             group: s("SQL"),
             resource_type: s("IP Address"),
             parameters: vec![s("Address=10.0.0.1"), s("Port=1")],
             properties: vec![],
             separate_monitor: false,
-        }),
+        })),
     );
     check(
         &["resource", "depend", "Name", "[A] or [B]"],
-        Command::Resource(Resource::Depend { name: s("Name"), expression: Some(s("[A] or [B]")) }),
+        Command::Resource(Resource::Change(args::ResourceChange::Depend {
+            name: s("Name"),
+            expression: Some(s("[A] or [B]")),
+        })),
     );
     check(
         &["resource", "offline", "A", "--force"],
-        Command::Resource(Resource::Offline { name: s("A"), force: true, temporary: false, ignore_locked: false }),
+        Command::Resource(Resource::Change(args::ResourceChange::Offline {
+            name: s("A"),
+            force: true,
+            temporary: false,
+            ignore_locked: false,
+        })),
     );
+}
+
+#[test]
+fn cluster_wide_and_lab_commands_are_parsed() {
+    let s = str::to_owned;
     check(
         &["node", "start", "n1", "--force-quorum"],
-        Command::Node(Node::Start(StartNode { name: s("n1"), force_quorum: true, ..StartNode::default() })),
+        Command::Node(Node::Change(args::NodeChange::Start(StartNode {
+            name: s("n1"),
+            force_quorum: true,
+            ..StartNode::default()
+        }))),
     );
     check(
         &["quorum", "set", "--disk-witness", "Disk 1", "--path", "MSCS"],
@@ -131,8 +173,11 @@ fn arguments_are_parsed() {
             ..SetQuorum::default()
         })),
     );
-    check(&["lab", "kill", "n2", "n3"], Command::Lab(Lab::Kill(FaultTarget { words: vec![s("n2"), s("n3")] })));
-    check(&["lab", "heal"], Command::Lab(Lab::Heal));
+    check(
+        &["lab", "kill", "n2", "n3"],
+        Command::Lab(Lab::Change(args::LabChange::Kill(FaultTarget { words: vec![s("n2"), s("n3")] }))),
+    );
+    check(&["lab", "heal"], Command::Lab(Lab::Change(args::LabChange::Heal)));
 }
 
 #[test]

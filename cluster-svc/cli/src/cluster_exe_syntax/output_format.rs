@@ -2,11 +2,15 @@
 
 use anyhow::Result;
 use cluster_api::rpc::Kind;
+use cluster_view::admin_command::assignments::is_query;
 use cluster_view::{Accepted, GroupView, InterfaceView, NetworkView, NodeView, ResourceView};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::args::{Command, CommonVerb, Exe, Group, Interface, Network, Node, Resource, Restype};
+use crate::args::{
+    Command, CommonVerb, Exe, Group, GroupChange, Interface, Network, Node, ObjectChange, Resource, ResourceChange,
+    Restype,
+};
 use crate::cluster_exe_syntax;
 use crate::commands::objects::{self, PropertyScope};
 use crate::output::{self, escape};
@@ -46,12 +50,12 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
         return render_common_verb(session, kind, &verb).await;
     }
     if let Command::Properties(options) = command
-        && objects::is_query(&options.values)
+        && is_query(&options.values)
     {
         return render_properties(session, Kind::Cluster, "", PropertyScope::Common, &options.values).await.map(Some);
     }
     if let Command::Params(options) = command
-        && objects::is_query(&options.values)
+        && is_query(&options.values)
     {
         return render_properties(session, Kind::Cluster, "cluster", PropertyScope::Private, &options.values)
             .await
@@ -85,7 +89,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
 /// `/listowners`, `/listdependencies`
 async fn render_owners_or_dependencies(session: &Session, command: &Command) -> Result<Option<String>> {
     let owners = |title, nodes: Vec<String>| Some(table(&[(title, 21)], nodes.into_iter().map(|node| [node])));
-    if let Command::Group(Group::Owners { name, nodes, clear: false }) = command
+    if let Command::Group(Group::Change(GroupChange::Owners { name, nodes, clear: false })) = command
         && nodes.is_empty()
     {
         let group = session.client.group(name).await?;
@@ -95,7 +99,7 @@ async fn render_owners_or_dependencies(session: &Session, command: &Command) -> 
         let resource = session.client.resource(&named.name).await?;
         return Ok(owners("Possible Owner Nodes", resource.possible_owners));
     }
-    if let Command::Resource(Resource::Depend { name, expression: None }) = command {
+    if let Command::Resource(Resource::Change(ResourceChange::Depend { name, expression: None })) = command {
         let resource = session.client.resource(name).await?;
         let mut providers = session.client.resources().await?;
         providers.retain(|candidate| resource.depends_on.contains(&candidate.name));
@@ -130,15 +134,13 @@ fn as_common_verb(command: &Command) -> Option<(Kind, &CommonVerb)> {
 async fn render_common_verb(session: &Session, kind: Kind, verb: &CommonVerb) -> Result<Option<String>> {
     match verb {
         CommonVerb::Show(named) => render_status(session, kind, Some(&named.name)).await,
-        CommonVerb::Properties(options) if objects::is_query(&options.values) => {
+        CommonVerb::Change(ObjectChange::Properties(options)) if is_query(&options.values) => {
             render_properties(session, kind, &options.name, PropertyScope::Common, &options.values).await.map(Some)
         }
-        CommonVerb::Params(options) if objects::is_query(&options.values) => {
+        CommonVerb::Change(ObjectChange::Params(options)) if is_query(&options.values) => {
             render_properties(session, kind, &options.name, PropertyScope::Private, &options.values).await.map(Some)
         }
-        CommonVerb::Properties(_) | CommonVerb::Params(_) | CommonVerb::Rename { .. } | CommonVerb::Control { .. } => {
-            Ok(None)
-        }
+        CommonVerb::Change(_) | CommonVerb::Control { .. } => Ok(None),
     }
 }
 

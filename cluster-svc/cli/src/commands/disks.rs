@@ -7,7 +7,7 @@ use cluster_view::DiskView;
 use cluster_view::request::{NewDiskResource, NewSharedVolume};
 use cluster_view::states::ResourceState;
 
-use crate::args::Disk;
+use crate::args::{Disk, DiskChange};
 use crate::output;
 use crate::session::Session;
 
@@ -34,12 +34,12 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
                     + &volume_table(&disks)
             })
         }
-        Disk::Share { resource, volume } => {
+        Disk::Change(DiskChange::Share { resource, volume }) => {
             // Right after `disk add`, the disk is still coming online. If that takes too long, the cluster refuses the change.
             let _ = tokio::time::timeout(ONLINE_TIMEOUT, wait_while_starting(session, &resource)).await;
             session.change(session.client.share_disk(&resource, &NewSharedVolume { name: volume })).await
         }
-        Disk::Unshare { resource } => session.change(session.client.unshare_disk(&resource)).await,
+        Disk::Change(DiskChange::Unshare { resource }) => session.change(session.client.unshare_disk(&resource)).await,
         Disk::Add { disk, name } => {
             session.bring_online(session.client.add_disk(&disk, &NewDiskResource { name })).await
         }

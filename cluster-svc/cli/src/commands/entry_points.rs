@@ -5,7 +5,7 @@ use cluster_view::code_name;
 use cluster_view::request::{Locks, Offline};
 use cluster_view::trace::{EntryPointFault, FaultKind, HealthCheck};
 
-use crate::args::{CallableEntryPoint, FaultArg, InjectFault};
+use crate::args::{CallableEntryPoint, InjectFault};
 use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
@@ -31,13 +31,10 @@ pub(super) async fn call(session: &Session, name: &str, entry_point: CallableEnt
 }
 
 pub(super) async fn fault(session: &Session, options: InjectFault) -> Result<()> {
-    let InjectFault { name, entry_point, fault, value, once, node: nodes, clear } = options;
-    let view = match entry_point.zip(fault) {
-        Some((entry_point, fault)) => {
-            let (fault, code, delay_ms) = parse_fault(fault, value.as_deref())?;
-            let body = EntryPointFault { entry_point, fault, code, delay_ms, once, nodes };
-            session.client.inject_fault(&name, &body).await?
-        }
+    let fault = options.to_request().map_err(usage_error)?;
+    let InjectFault { name, clear, .. } = options;
+    let view = match fault {
+        Some(fault) => session.client.inject_fault(&name, &fault).await?,
         None if clear => session.client.clear_faults(&name).await?,
         None => session.client.faults(&name).await?,
     };
@@ -51,29 +48,6 @@ pub(super) async fn fault(session: &Session, options: InjectFault) -> Result<()>
         [] => format!("'{name}' has no injected faults."),
         faults => output::table(&["EntryPoint", "Fault", "Calls", "Nodes"], faults.iter().map(fault_row)),
     })
-}
-
-/// The kind, the code and the delay in milliseconds.
-fn parse_fault(fault: FaultArg, value: Option<&str>) -> Result<(FaultKind, Option<u32>, Option<u32>)> {
-    let parsed = match fault {
-        FaultArg::Fail => value
-            .and_then(|text| text.parse().ok())
-            .filter(|code| *code != 0)
-            .map(|code| (FaultKind::Fail, Some(code), None))
-            .ok_or("`fail` requires a non-zero Win32 code, as in `fail 5`."),
-        FaultArg::Delay => value
-            .and_then(parse_milliseconds)
-            .map(|ms| (FaultKind::Delay, None, Some(ms)))
-            .ok_or("`delay` requires a duration with a unit, as in `delay 500ms`, `delay 2s` or `delay 5m`."),
-        FaultArg::Hang | FaultArg::Lie if value.is_some() => Err("`hang` and `lie` do not take a value."),
-        FaultArg::Hang => Ok((FaultKind::Hang, None, None)),
-        FaultArg::Lie => Ok((FaultKind::Lie, None, None)),
-    };
-    parsed.map_err(usage_error)
-}
-
-fn parse_milliseconds(text: &str) -> Option<u32> {
-    u32::try_from(cluster_api::Millis::parse(text)?.0).ok()
 }
 
 fn fault_row(fault: &EntryPointFault) -> [String; 4] {

@@ -8,34 +8,44 @@ use cluster_view::states::{GroupState, ResourceState};
 use cluster_view::{Accepted, GroupView};
 
 use super::objects;
-use crate::args::Group;
+use crate::args::{Group, GroupChange};
 use crate::error::state_not_reached;
 use crate::output;
 use crate::session::{Session, check_online, result_unreadable};
 
 pub(crate) async fn run(session: &Session, verb: Group) -> Result<()> {
-    let client = &session.client;
     match verb {
         Group::List { node } => list(session, node.as_deref()).await,
-        Group::Create { name, group_type } => session.change(client.create_group(&NewGroup { name, group_type })).await,
-        Group::Delete { name, force } => session.change(client.delete_group(&name, force)).await,
-        Group::Online { name, node, ignore_locked } => online(session, &name, &Target { node, ignore_locked }).await,
-        Group::Offline { name, ignore_locked } => {
+        Group::Change(verb) => change(session, verb).await,
+        Group::Placement(group) => show_placement(session, &group.name).await,
+        Group::Depend(verb) => objects::run_dependency_verb(session, Kind::Group, verb).await,
+        Group::Each(verb) => objects::run_common_verb(session, Kind::Group, verb).await,
+    }
+}
+
+async fn change(session: &Session, verb: GroupChange) -> Result<()> {
+    let client = &session.client;
+    match verb {
+        GroupChange::Create { name, group_type } => {
+            session.change(client.create_group(&NewGroup { name, group_type })).await
+        }
+        GroupChange::Delete { name, force } => session.change(client.delete_group(&name, force)).await,
+        GroupChange::Online { name, node, ignore_locked } => {
+            online(session, &name, &Target { node, ignore_locked }).await
+        }
+        GroupChange::Offline { name, ignore_locked } => {
             session.change(client.offline_group(&name, &Locks { ignore_locked })).await
         }
-        Group::Move { name, to, node, ignore_locked } => {
+        GroupChange::Move { name, to, node, ignore_locked } => {
             move_group(session, &name, &Target { node: node.or(to), ignore_locked }).await
         }
-        Group::Cancel(group) => session.change(client.cancel_move(&group.name)).await,
-        Group::Owners { name, nodes, clear } => {
+        GroupChange::Cancel(group) => session.change(client.cancel_move(&group.name)).await,
+        GroupChange::Owners { name, nodes, clear } => {
             if nodes.is_empty() && !clear {
                 return show_owners(session, &name).await;
             }
             session.change(client.set_preferred_owners(&name, &nodes)).await
         }
-        Group::Placement(group) => show_placement(session, &group.name).await,
-        Group::Depend(verb) => objects::run_dependency_verb(session, Kind::Group, verb).await,
-        Group::Each(verb) => objects::run_common_verb(session, Kind::Group, verb).await,
     }
 }
 

@@ -5,17 +5,17 @@ use std::time::Duration;
 use anyhow::Result;
 use cluster_api::codes::win32;
 use cluster_client::rest::Call;
-use cluster_engine::NetworkLayout;
+use cluster_lab::faults;
 use cluster_sim::fault::{Fault, ServiceFault};
-use cluster_sim::scenario::script::{Action, StepKind};
-use cluster_sim::scenario::{Names, parse_line, quote_name};
+use cluster_view::admin_command::AdminCommand;
 use cluster_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches};
 use cluster_view::lab_client::{ClientOutage, ClientView};
 
-use crate::args::{FaultTarget, Lab};
-use crate::error::{state_not_reached, usage_error};
+use crate::args::{Lab, LabChange};
+use crate::error::invalid_usage;
+use crate::error::state_not_reached;
+use crate::output;
 use crate::session::Session;
-use crate::{lab_faults, output};
 
 /// Interval of polling whether the cluster has stopped.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -60,12 +60,7 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
         }
         // Handled before cluster discovery.
         Lab::List => Ok(()),
-        Lab::Add { name, subnets } => {
-            let call = session.client.lab_add_node(&NewNode { name, subnets });
-            let names = |lab: &LabView| lab.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
-            send_and_print(session, call, |lab| format!("The node has joined. The lab's nodes are {}.", names(lab)))
-                .await
-        }
+        Lab::Change(verb) => change(session, verb).await,
         Lab::Remove(node) => {
             send_action(session, session.client.lab_remove_node(&node.name), &format!("Removed {}.", node.name)).await
         }
@@ -78,7 +73,18 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
             session.print(&response, || format_client(response.as_ref()))
         }
         Lab::Site { site, nodes, witness } => place(session, &site, nodes, witness).await,
-        Lab::Start { target, rebuild: true } => {
+    }
+}
+
+async fn change(session: &Session, verb: LabChange) -> Result<()> {
+    match verb {
+        LabChange::Add { name, subnets } => {
+            let call = session.client.lab_add_node(&NewNode { name, subnets });
+            let names = |lab: &LabView| lab.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ");
+            send_and_print(session, call, |lab| format!("The node has joined. The lab's nodes are {}.", names(lab)))
+                .await
+        }
+        LabChange::Start { target, rebuild: true } => {
             for name in &target.words {
                 let call =
                     session.client.lab_start_node(name, StartSwitches { rebuild: true, ..StartSwitches::default() });
@@ -86,28 +92,15 @@ pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
             }
             Ok(())
         }
-        Lab::Start { target, rebuild: false } => inject(session, "start", target).await,
-        Lab::Kill(target) => inject(session, "kill", target).await,
-        Lab::Freeze(target) => inject(session, "freeze", target).await,
-        Lab::Thaw(target) => inject(session, "thaw", target).await,
-        Lab::Stop(target) => inject(session, "stop", target).await,
-        Lab::Cut(target) => inject(session, "cut", target).await,
-        Lab::Restore(target) => inject(session, "restore", target).await,
-        Lab::Unplug(target) => inject(session, "unplug", target).await,
-        Lab::Plug(target) => inject(session, "plug", target).await,
-        Lab::Partition(target) => inject(session, "partition", target).await,
-        Lab::Link(target) => inject(session, "link", target).await,
-        Lab::Heal => heal(session).await,
+        LabChange::Heal => heal(session).await,
+        fault => inject(session, fault).await,
     }
 }
 
 /// Undoes all faults, and names what the cluster will not repair by itself for some time.
 async fn heal(session: &Session) -> Result<()> {
     let client = &session.client;
-    let lab = match wait_seconds(session) {
-        Some(seconds) => client.lab_heal().wait(seconds).await?,
-        None => client.lab_heal().await?,
-    };
+    let lab = client.lab_heal().wait_if(wait_seconds(session)).await?;
     // Without quorum, the nodes' states of resources are out of date.
     let quorum = tokio::time::timeout(QUORUM_TIMEOUT, async {
         while !client.cluster().await.is_ok_and(|cluster| cluster.quorate) {
@@ -115,7 +108,7 @@ async fn heal(session: &Session) -> Result<()> {
         }
     });
     let problems = match quorum.await {
-        Ok(()) => lab_faults::find_unhealed(client).await?.sentences(),
+        Ok(()) => faults::find_unhealed(client).await?.sentences(),
         Err(_) => vec!["The cluster has not regained quorum yet. For details, run: cluster quorum explain".to_owned()],
     };
 
@@ -130,11 +123,11 @@ async fn heal(session: &Session) -> Result<()> {
 }
 
 /// Injects the fault that a scenario would read from the same words.
-async fn inject(session: &Session, verb: &str, target: FaultTarget) -> Result<()> {
+async fn inject(session: &Session, change: LabChange) -> Result<()> {
     let mut lab = session.client.lab().await?;
-    let fault = parse_fault(&lab, verb, &target.words)?;
+    let fault = faults::parse(&lab, AdminCommand::Lab(change)).map_err(invalid_usage)?;
     let known_limitations = lab.limitations.clone();
-    for response in lab_faults::inject(&session.client, &lab, &fault, wait_seconds(session)).await? {
+    for response in faults::inject(&session.client, &lab, &fault, wait_seconds(session)).await.map_err(invalid_usage)? {
         let response = response?;
         lab = LabView { timed_out: lab.timed_out || response.timed_out, ..response };
     }
@@ -152,30 +145,6 @@ async fn inject(session: &Session, verb: &str, target: FaultTarget) -> Result<()
         message += &format!("\n{limitation}");
     }
     print_response(session, &lab, &message)
-}
-
-fn parse_fault(lab: &LabView, verb: &str, words: &[String]) -> Result<Fault> {
-    let mut names = Names {
-        nodes: lab.nodes.iter().map(|node| node.name.clone()).collect(),
-        networks: (1..=lab.network_count).map(NetworkLayout::name).collect(),
-        ..Names::default()
-    };
-    if verb == "start" {
-        names.nodes.extend(lab.evicted_nodes.iter().cloned());
-    }
-    for site in &lab.sites {
-        names.sites.place_nodes(&site.name, site.nodes.iter().cloned());
-    }
-    // The shell has removed any quotation marks, and a node may be named like a keyword.
-    let is_name =
-        |word: &String| names.nodes.iter().chain(&names.networks).chain(names.sites.sites()).any(|name| name == word);
-    let words: Vec<String> =
-        words.iter().map(|word| if is_name(word) { quote_name(word) } else { word.clone() }).collect();
-    let line = format!("{verb} {}", words.join(" "));
-    match parse_line(&line, names).map_err(|failure| usage_error(failure.text))? {
-        StepKind::Action(Action::Fault(fault)) => Ok(fault),
-        _ => Err(usage_error(format!("'{line}' is not a fault; `cluster stop` stops the whole cluster"))),
-    }
 }
 
 /// Nodes at several sites are missed by the CrossSite times, which are those of Windows also in a lab.

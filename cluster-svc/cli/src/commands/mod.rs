@@ -15,7 +15,6 @@ pub(crate) mod log;
 pub(crate) mod node_run_and_join;
 pub(crate) mod nodes;
 pub(crate) mod objects;
-pub(crate) mod property_args;
 pub(crate) mod property_help;
 pub(crate) mod pwsh;
 pub(crate) mod quorum;

@@ -8,10 +8,10 @@ use cluster_api::rpc::Kind;
 use cluster_client::{rest, tls};
 use cluster_view::NodeView;
 use cluster_view::lab::{LabNodeView, StartSwitches};
-use cluster_view::request::{FailbackMode, Pause, Resume};
+use cluster_view::request::{Pause, Resume};
 
 use super::objects;
-use crate::args::{Failback, Node, StartNode};
+use crate::args::{Node, NodeChange, StartNode};
 use crate::error::state_not_reached;
 use crate::output;
 use crate::session::{Outage, RETRY_INTERVAL, Session, result_unreadable};
@@ -25,25 +25,29 @@ pub(crate) async fn run(session: &Session, verb: Node) -> Result<()> {
         }
         // Handled before cluster discovery.
         Node::Run(_) | Node::Join(_) | Node::Token(_) | Node::Backup(_) | Node::Restore(_) => Ok(()),
-        Node::Pause { name, drain, force, target } => {
+        Node::Change(verb) => change(session, verb).await,
+        Node::Each(verb) => objects::run_common_verb(session, Kind::Node, verb).await,
+    }
+}
+
+async fn change(session: &Session, verb: NodeChange) -> Result<()> {
+    match verb {
+        NodeChange::Pause { name, drain, force, target } => {
             pause(session, &name, &Pause { drain, force_drain: force, target }).await
         }
-        Node::Resume { name, failback } => {
-            let failback = match failback {
-                Failback::NoFailback => FailbackMode::NoFailback,
-                Failback::Immediate => FailbackMode::Immediate,
-                Failback::Policy => FailbackMode::Policy,
-            };
+        NodeChange::Drain { name, force, target } => {
+            pause(session, &name, &Pause { drain: true, force_drain: force, target }).await
+        }
+        NodeChange::Resume { name, failback } => {
             session.change(session.client.resume_node(&name, &Resume { failback })).await
         }
-        Node::Start(start) => start_node(session, start).await,
-        Node::Stop(node) => {
+        NodeChange::Start(start) => start_node(session, start).await,
+        NodeChange::Stop(node) => {
             let response = session.client.stop_node(&node.name).await?;
             session.print(&response, || format!("{} is stopping.\n", node.name))?;
             wait_for_state(session, &node.name, DOWN).await
         }
-        Node::Evict(node) => evict(session, &node.name).await,
-        Node::Each(verb) => objects::run_common_verb(session, Kind::Node, verb).await,
+        NodeChange::Evict(node) => evict(session, &node.name).await,
     }
 }
 

@@ -9,13 +9,18 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use cluster_api::registry::ValueType;
 use cluster_api::rpc::Kind;
 use cluster_client::rest::Call;
+use cluster_view::admin_command::assignments::{self, is_query};
 use cluster_view::request::{Control, Dependencies, NewRule, NewSet, ObjectPatch, ResourceDetails};
 use cluster_view::{Accepted, InterfaceView, PropertyView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{control_code, property_args};
-use crate::args::{AffinityRule, CommonVerb, DependencyVerb, GroupSet, Interface, Network};
+use super::control_code;
+use crate::args::{
+    AffinityRule, AffinityRuleChange, CommonVerb, DependencyVerb, GroupSet, GroupSetChange, Interface, Network,
+    NetworkChange, ObjectChange,
+};
+use crate::error::invalid_usage;
 use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
@@ -51,7 +56,7 @@ pub(crate) enum PropertyScope {
 pub(crate) async fn run_common_verb(session: &Session, kind: Kind, verb: CommonVerb) -> Result<()> {
     match verb {
         CommonVerb::Show(named) => session.show(kind, &named.name).await,
-        CommonVerb::Rename { name, new_name } => {
+        CommonVerb::Change(ObjectChange::Rename { name, new_name }) => {
             session
                 .change(session.client.patch_object(
                     kind,
@@ -60,15 +65,14 @@ pub(crate) async fn run_common_verb(session: &Session, kind: Kind, verb: CommonV
                 ))
                 .await
         }
-        CommonVerb::Properties(options) => properties(session, kind, &options.name, &options.values).await,
-        CommonVerb::Params(options) => parameters(session, kind, &options.name, &options.values).await,
+        CommonVerb::Change(ObjectChange::Properties(options)) => {
+            properties(session, kind, &options.name, &options.values).await
+        }
+        CommonVerb::Change(ObjectChange::Params(options)) => {
+            parameters(session, kind, &options.name, &options.values).await
+        }
         CommonVerb::Control { name, code, input } => control(session, kind, &name, &code, input.as_deref()).await,
     }
-}
-
-/// Whether the arguments only name properties to show, and assign none.
-pub(crate) fn is_query(args: &[String]) -> bool {
-    args.iter().all(|arg| !arg.contains('='))
 }
 
 /// The names of all objects of a kind.
@@ -162,7 +166,10 @@ fn values_as_json(name: &str, results: &[(String, BTreeMap<String, PropertyView>
 /// Shows the common properties of an object, or sets those that are given.
 pub(crate) async fn properties(session: &Session, kind: Kind, name: &str, values: &[String]) -> Result<()> {
     if !is_query(values) {
-        let body = ObjectPatch { name: None, properties: Some(property_args::parse_common(kind, values)?) };
+        let body = ObjectPatch {
+            name: None,
+            properties: Some(assignments::parse_common(kind, values).map_err(invalid_usage)?),
+        };
         let call = session.client.patch_object(kind, name, &body);
         return set_and_show(session, call, kind, name, PropertyScope::Common, values).await;
     }
@@ -258,7 +265,7 @@ fn format_parameters(results: &PropertiesByObject) -> String {
 
 /// Sets private properties, and names those that this has created: a type that declares none also accepts a misspelt one.
 async fn set_parameters(session: &Session, kind: Kind, name: &str, assignments: &[String]) -> Result<()> {
-    let values = property_args::parse_private(assignments)?;
+    let values = assignments::parse_private(assignments).map_err(invalid_usage)?;
     // The note is optional, so a library that cannot list its properties does not hinder the change.
     let before = session.client.parameters(kind, name).await;
     let call = session.client.set_parameters(kind, name, &values);
@@ -304,8 +311,12 @@ fn hex_dump(bytes: &[u8]) -> String {
 pub(crate) async fn network(session: &Session, verb: Network) -> Result<()> {
     match verb {
         Network::List => list_networks(session).await,
-        Network::Priority { networks: order } if order.is_empty() => list_networks(session).await,
-        Network::Priority { networks } => session.change(session.client.set_network_priorities(&networks)).await,
+        Network::Change(NetworkChange::Priority { networks: order }) if order.is_empty() => {
+            list_networks(session).await
+        }
+        Network::Change(NetworkChange::Priority { networks }) => {
+            session.change(session.client.set_network_priorities(&networks)).await
+        }
         Network::Each(verb) => run_common_verb(session, Kind::Network, verb).await,
     }
 }
@@ -337,8 +348,10 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
 fn object_name_mut(verb: &mut CommonVerb) -> &mut String {
     match verb {
         CommonVerb::Show(named) => &mut named.name,
-        CommonVerb::Properties(options) | CommonVerb::Params(options) => &mut options.name,
-        CommonVerb::Rename { name, .. } | CommonVerb::Control { name, .. } => name,
+        CommonVerb::Change(ObjectChange::Properties(options)) | CommonVerb::Change(ObjectChange::Params(options)) => {
+            &mut options.name
+        }
+        CommonVerb::Change(ObjectChange::Rename { name, .. }) | CommonVerb::Control { name, .. } => name,
     }
 }
 
@@ -357,19 +370,27 @@ pub(crate) async fn resolve_interface_name(session: &Session, verb: &mut CommonV
 }
 
 pub(crate) async fn group_set(session: &Session, verb: GroupSet) -> Result<()> {
-    let client = &session.client;
     match verb {
         GroupSet::List => {
             let sets = session.client.group_sets().await?;
             let rows = sets.iter().map(|s| [s.name.clone(), s.groups.join(", "), s.depends_on.join(", ")]);
             session.print(&sets, || output::table(&["Name", "Groups", "DependsOn"], rows))
         }
-        GroupSet::Create { name } => session.change(client.create_group_set(&NewSet { name })).await,
-        GroupSet::Delete(named) => session.change(client.delete(Kind::GroupSet, &named.name)).await,
-        GroupSet::Add { name, group } => session.change(client.add_to_set(Kind::GroupSet, &name, &group)).await,
-        GroupSet::Remove { name, group } => session.change(client.remove_from_set(Kind::GroupSet, &name, &group)).await,
+        GroupSet::Change(verb) => change_group_set(session, verb).await,
         GroupSet::Depend(verb) => run_dependency_verb(session, Kind::GroupSet, verb).await,
         GroupSet::Each(verb) => run_common_verb(session, Kind::GroupSet, verb).await,
+    }
+}
+
+async fn change_group_set(session: &Session, verb: GroupSetChange) -> Result<()> {
+    let client = &session.client;
+    match verb {
+        GroupSetChange::Create { name } => session.change(client.create_group_set(&NewSet { name })).await,
+        GroupSetChange::Delete(named) => session.change(client.delete(Kind::GroupSet, &named.name)).await,
+        GroupSetChange::Add { name, group } => session.change(client.add_to_set(Kind::GroupSet, &name, &group)).await,
+        GroupSetChange::Remove { name, group } => {
+            session.change(client.remove_from_set(Kind::GroupSet, &name, &group)).await
+        }
     }
 }
 
@@ -396,21 +417,29 @@ pub(super) async fn run_dependency_verb(session: &Session, kind: Kind, verb: Dep
 }
 
 pub(crate) async fn affinity_rule(session: &Session, verb: AffinityRule) -> Result<()> {
-    let client = &session.client;
     match verb {
         AffinityRule::List => {
             let rules = session.client.affinity_rules().await?;
             let rows = rules.iter().map(|r| [r.name.clone(), r.rule_type.clone(), r.groups.join(", ")]);
             session.print(&rules, || output::table(&["Name", "RuleType", "Groups"], rows))
         }
-        AffinityRule::Create { name, rule_type } => {
-            session.change(client.create_affinity_rule(&NewRule { name, rule_type: rule_type.into() })).await
+        AffinityRule::Change(verb) => change_affinity_rule(session, verb).await,
+        AffinityRule::Each(verb) => run_common_verb(session, Kind::AffinityRule, verb).await,
+    }
+}
+
+async fn change_affinity_rule(session: &Session, verb: AffinityRuleChange) -> Result<()> {
+    let client = &session.client;
+    match verb {
+        AffinityRuleChange::Create { name, rule_type } => {
+            session.change(client.create_affinity_rule(&NewRule { name, rule_type })).await
         }
-        AffinityRule::Delete(named) => session.change(client.delete(Kind::AffinityRule, &named.name)).await,
-        AffinityRule::Add { name, group } => session.change(client.add_to_set(Kind::AffinityRule, &name, &group)).await,
-        AffinityRule::Remove { name, group } => {
+        AffinityRuleChange::Delete(named) => session.change(client.delete(Kind::AffinityRule, &named.name)).await,
+        AffinityRuleChange::Add { name, group } => {
+            session.change(client.add_to_set(Kind::AffinityRule, &name, &group)).await
+        }
+        AffinityRuleChange::Remove { name, group } => {
             session.change(client.remove_from_set(Kind::AffinityRule, &name, &group)).await
         }
-        AffinityRule::Each(verb) => run_common_verb(session, Kind::AffinityRule, verb).await,
     }
 }

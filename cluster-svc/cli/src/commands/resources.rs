@@ -8,12 +8,14 @@ use cluster_api::codes::control::{CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSC
 use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_SUCCESS};
 use cluster_api::rpc::Kind;
 use cluster_client::rest;
+use cluster_view::admin_command::assignments;
 use cluster_view::request::{Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup};
 use cluster_view::{RefusalView, ResourceView};
 use serde_json::json;
 
-use super::{entry_points, objects, property_args, resource_debug, trace};
-use crate::args::{Resource, SwitchArg};
+use super::{entry_points, objects, resource_debug, trace};
+use crate::args::{Resource, ResourceChange, SwitchArg};
+use crate::error::invalid_usage;
 use crate::error::state_not_reached;
 use crate::output;
 use crate::session::Session;
@@ -25,44 +27,11 @@ pub(crate) async fn run(session: &Session, verb: Resource) -> Result<()> {
     let client = &session.client;
     match verb {
         Resource::List { group } => list(session, group.as_deref()).await,
-        Resource::Create { name, group, resource_type, parameters, properties, separate_monitor } => {
-            let parameters = (!parameters.is_empty()).then(|| property_args::parse_private(&parameters)).transpose()?;
-            let properties = (!properties.is_empty())
-                .then(|| property_args::parse_common(Kind::Resource, &properties))
-                .transpose()?;
-            let resource = NewResource { name, group, resource_type, separate_monitor, properties, parameters };
-            session.change(client.create_resource(&resource)).await
-        }
-        Resource::Delete(resource) => session.change(client.delete(Kind::Resource, &resource.name)).await,
-        Resource::Online { name, ignore_locked } => {
-            session.bring_online(client.online_resource(&name, &Locks { ignore_locked })).await
-        }
-        Resource::Offline { name, force, temporary, ignore_locked } => {
-            session.change(client.offline_resource(&name, &Offline { force, temporary, ignore_locked })).await
-        }
-        Resource::Fail(resource) => fail(session, &resource.name).await,
-        Resource::Restart(resource) => restart(session, &resource.name).await,
+        Resource::Change(verb) => change(session, verb).await,
         Resource::Maintenance { name, switch } => maintenance(session, &name, switch).await,
         Resource::Debug(resource) => resource_debug::debug(session, &resource.name).await,
         Resource::Trace(options) => trace::run(session, &options).await,
-        Resource::Call { name, entry_point } => entry_points::call(session, &name, entry_point).await,
-        Resource::Fault(options) => entry_points::fault(session, options).await,
-        Resource::Depend { name, expression: None } => show_dependencies(session, &name).await,
-        Resource::Depend { name, expression: Some(expression) } => {
-            session.change(client.set_dependencies(Kind::Resource, &name, &Dependencies { expression })).await
-        }
-        Resource::AddDependency { name, provider } => {
-            session.change(client.add_dependency(Kind::Resource, &name, &provider)).await
-        }
-        Resource::RemoveDependency { name, provider } => {
-            session.change(client.remove_dependency(Kind::Resource, &name, &provider)).await
-        }
         Resource::Owners(resource) => show_owners(session, &resource.name).await,
-        Resource::AddOwner { name, node } => session.change(client.add_possible_owner(&name, &node)).await,
-        Resource::RemoveOwner { name, node } => session.change(client.remove_possible_owner(&name, &node)).await,
-        Resource::MoveGroup { name, group } => {
-            session.change(client.change_resource_group(&name, &Regroup { group })).await
-        }
         Resource::Checkpoints(resource) => {
             let keys = session.client.checkpoints(&resource.name).await?;
             let rows = keys.iter().map(|key| [resource.name.clone(), key.clone()]);
@@ -80,6 +49,48 @@ pub(crate) async fn run(session: &Session, verb: Resource) -> Result<()> {
             session.change(client.remove_checkpoint(&name, &Checkpoint { key })).await
         }
         Resource::Each(verb) => objects::run_common_verb(session, Kind::Resource, verb).await,
+    }
+}
+
+async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
+    let client = &session.client;
+    match verb {
+        ResourceChange::Create { name, group, resource_type, parameters, properties, separate_monitor } => {
+            let parameters = (!parameters.is_empty())
+                .then(|| assignments::parse_private(&parameters).map_err(invalid_usage))
+                .transpose()?;
+            let properties = (!properties.is_empty())
+                .then(|| assignments::parse_common(Kind::Resource, &properties).map_err(invalid_usage))
+                .transpose()?;
+            let resource = NewResource { name, group, resource_type, separate_monitor, properties, parameters };
+            session.change(client.create_resource(&resource)).await
+        }
+        ResourceChange::Delete(resource) => session.change(client.delete(Kind::Resource, &resource.name)).await,
+        ResourceChange::Online { name, ignore_locked } => {
+            session.bring_online(client.online_resource(&name, &Locks { ignore_locked })).await
+        }
+        ResourceChange::Offline { name, force, temporary, ignore_locked } => {
+            session.change(client.offline_resource(&name, &Offline { force, temporary, ignore_locked })).await
+        }
+        ResourceChange::Fail(resource) => fail(session, &resource.name).await,
+        ResourceChange::Restart(resource) => restart(session, &resource.name).await,
+        ResourceChange::Call { name, entry_point } => entry_points::call(session, &name, entry_point).await,
+        ResourceChange::Fault(options) => entry_points::fault(session, options).await,
+        ResourceChange::Depend { name, expression: None } => show_dependencies(session, &name).await,
+        ResourceChange::Depend { name, expression: Some(expression) } => {
+            session.change(client.set_dependencies(Kind::Resource, &name, &Dependencies { expression })).await
+        }
+        ResourceChange::AddDependency { name, provider } => {
+            session.change(client.add_dependency(Kind::Resource, &name, &provider)).await
+        }
+        ResourceChange::RemoveDependency { name, provider } => {
+            session.change(client.remove_dependency(Kind::Resource, &name, &provider)).await
+        }
+        ResourceChange::AddOwner { name, node } => session.change(client.add_possible_owner(&name, &node)).await,
+        ResourceChange::RemoveOwner { name, node } => session.change(client.remove_possible_owner(&name, &node)).await,
+        ResourceChange::MoveGroup { name, group } => {
+            session.change(client.change_resource_group(&name, &Regroup { group })).await
+        }
     }
 }
 

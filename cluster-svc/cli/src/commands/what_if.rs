@@ -25,7 +25,9 @@ pub(crate) fn run(common: &Common, options: &WhatIf, out: &mut dyn Write) -> Res
 }
 
 fn forecast_text(answer: &Forecast) -> String {
-    let mut text = format!("If you {}: {}.\n", answer.lines.join(", "), answer.summary);
+    let describe = |line: &String| if line.starts_with("cluster ") { format!("run `{line}`") } else { line.clone() };
+    let actions: Vec<String> = answer.lines.iter().map(describe).collect();
+    let mut text = format!("If you {}: {}.\n", actions.join(", "), answer.summary);
     let groups = answer.groups.iter().map(|group| group.text.clone());
     let unaffected =
         (!answer.unaffected.is_empty()).then(|| format!("Not interrupted: {}.", answer.unaffected.join(", ")));

@@ -43,6 +43,7 @@ lab_routes! {
     Kill: Post "/lab/nodes/{node}/kill" "Kills all processes of a node, or only its Cluster service";
     Freeze: Post "/lab/nodes/{node}/freeze" "Suspends all processes of a node, or only its Cluster service";
     Thaw: Post "/lab/nodes/{node}/thaw" "Resumes a frozen node's processes; wait= waits until it is up";
+    Command: Post "/lab/commands" "Like /commands, but also injects faults and starts or adds nodes";
     AddDisk: Post "/lab/disks" "Attaches one more spare disk to all nodes";
     Links: Put "/lab/links" "Cuts or restores the link between two nodes";
     Cables: Put "/lab/cables" "Pulls or plugs in network cables of a node";
@@ -67,7 +68,7 @@ impl LabRoute {
     /// Its entry in `openapi.json`.
     #[cfg(test)]
     pub(super) fn description(self) -> super::route::Route {
-        use cluster_view::{lab, lab_client};
+        use cluster_view::{Accepted, lab, lab_client, request};
 
         use super::openapi::Type;
         use super::route::{BodySchema, Consistency, route};
@@ -89,6 +90,9 @@ impl LabRoute {
             LabRoute::Cables => base.with_body::<lab::CableChange>(),
             LabRoute::Partition => base.with_body::<lab::PartitionRequest>(),
             LabRoute::Storage => base.with_body::<lab::StorageChange>(),
+            LabRoute::Command => base
+                .with_body::<request::RunCommand>()
+                .with_response_schema(BodySchema::AcceptedAs(Type::of::<Accepted>())),
             LabRoute::Site => base.with_body::<lab::SiteAction>(),
             LabRoute::StartAll
             | LabRoute::Heal

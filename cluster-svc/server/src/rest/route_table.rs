@@ -4,9 +4,9 @@ use axum::Router;
 use cluster_view::{KeyView, NoticeView, QuorumView, request};
 
 use super::handlers::{
-    arbitration_steps, cloud_witness, cluster, configuration, disks, entry_points, event_stream, events_and_log,
-    groups, history, library_check, library_findings, library_versions, metrics, nodes, objects, quorum, registry,
-    resource_types, resources, roles, secret_rotation, simulation_state, source_listing, trace,
+    arbitration_steps, cloud_witness, cluster, commands, configuration, disks, entry_points, event_stream,
+    events_and_log, groups, history, library_check, library_findings, library_versions, metrics, nodes, objects,
+    quorum, registry, resource_types, resources, roles, secret_rotation, simulation_state, source_listing, trace,
 };
 use super::openapi::Type;
 use super::route::{BodySchema, Consistency, Method, Route, route};
@@ -30,6 +30,7 @@ pub(super) fn all_routes() -> Vec<Route> {
         entry_points::routes(),
         resource_types::routes(),
         roles::routes(),
+        commands::routes(),
     ];
     object_routes
         .into_iter()

@@ -33,16 +33,16 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
         if let Some(site) = layout.witness_site.clone() {
             runner.setup(&Setup::DeviceSite { device: name.clone(), site })?;
         }
-        commands.push(AdminCommand::SetQuorum { model: layout.model, witness: layout.model.witness().map(|_| name) });
+        commands.push(AdminCommand::set_quorum(layout.model, Some(name)));
     }
     // Votes are given before others are taken away, so that some node always has one.
     let mut changed: Vec<_> = layout.nodes.iter().filter(|node| !current.nodes.contains(node)).collect();
     changed.sort_by_key(|node| !node.has_weight);
     for node in changed {
         let values = vec![("NodeWeight".to_owned(), u8::from(node.has_weight).to_string())];
-        commands.push(AdminCommand::SetProperties { kind: Kind::Node, name: node.name.clone(), values });
+        commands.push(AdminCommand::set_properties(Kind::Node, node.name.clone(), &values));
     }
-    runner.execute(&AdminRequest { commands, from: None }, "")?.map_err(SimError::Setup)?;
+    runner.execute(&AdminRequest::new(commands, None), "")?.map_err(SimError::Setup)?;
 
     let mut world = runner.into_world().ok_or(SimError::NotFormed)?;
     // Each case reports for itself if the cluster keeps changing.

@@ -9,7 +9,7 @@ use cluster_view::lab::{
 };
 use cluster_view::request::{
     Checkpoint, Control, Dependencies, JsonProperties, Locks, NewGroup, NewResource, NewRule, NewSet, NewType,
-    ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation, SetQuorum, SetValues, Target,
+    ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation, RunCommand, SetQuorum, SetValues, Target,
 };
 use cluster_view::trace::{EntryPointFault, FaultsView, HealthCheck, HealthCheckView, TraceView};
 use cluster_view::{
@@ -53,6 +53,10 @@ impl Client {
     /// Stop-Cluster: all nodes together.
     pub fn stop_cluster(&self) -> Call<Accepted> {
         self.call(Method::POST, &["cluster", "stop"])
+    }
+
+    pub fn run_command(&self, body: &RunCommand) -> Call<Accepted> {
+        self.call(Method::POST, &["commands"]).json(body)
     }
 
     pub fn update_functional_level(&self) -> Call<Accepted> {

@@ -199,6 +199,14 @@ impl<T> Call<T> {
         Call { wait: Duration::from_secs(seconds.into()), ..self.query("wait", seconds) }
     }
 
+    /// Like [`Call::wait`], if there is a time to wait.
+    pub fn wait_if(self, seconds: Option<u32>) -> Self {
+        match seconds {
+            Some(seconds) => self.wait(seconds),
+            None => self,
+        }
+    }
+
     fn query(mut self, name: &'static str, value: impl ToString) -> Call<T> {
         self.query.push((name, value.to_string()));
         self

@@ -6,10 +6,9 @@ use cluster_api::built_in_values;
 use cluster_api::names::same;
 use cluster_api::object::Object;
 use cluster_engine::state::Resource;
-use cluster_view::admin_command::Assignments;
 use cluster_view::role::{FieldView, ResourceDraft, RoleFinding, RolePart};
 
-use super::{Planner, Subject, finding, to_guid};
+use super::{Assignments, Planner, Subject, finding, to_guid};
 
 const IP_ADDRESS: &str = "IP Address";
 const ADDRESS: &str = "Address";

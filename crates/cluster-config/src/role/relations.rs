@@ -3,7 +3,8 @@
 use cluster_api::codes::win32;
 use cluster_api::names::same;
 use cluster_engine::state::{GroupState, Node, NodeState, ResourceState};
-use cluster_view::admin_command::{AdminCommand, Switches};
+use cluster_view::admin_command::AdminCommand;
+use cluster_view::admin_command::verbs::{GroupChange, Named, ResourceChange};
 use cluster_view::role::{ResourceDraft, RolePart};
 
 use super::{Planner, finding, is_edited, to_guid};
@@ -50,17 +51,18 @@ impl Planner<'_> {
                 && !self.run(
                     Some(id),
                     RolePart::Whole,
-                    AdminCommand::OfflineResource {
+                    AdminCommand::Resource(ResourceChange::Offline {
                         name: name.clone(),
                         force: false,
                         temporary: false,
-                        switches: Switches::WAIT,
-                    },
+                        ignore_locked: false,
+                    })
+                    .waiting(),
                 )
             {
                 continue;
             }
-            self.run(Some(id), RolePart::Whole, AdminCommand::DeleteResource { name });
+            self.run(Some(id), RolePart::Whole, AdminCommand::Resource(ResourceChange::Delete(Named { name })));
         }
     }
 
@@ -76,8 +78,11 @@ impl Planner<'_> {
             for set in &draft.depends_on {
                 let is_needed = self.is_online(&draft.id) && !set.iter().any(|provider| self.is_online(provider));
                 if let Some(provider) = set.first().filter(|_| is_needed) {
-                    let online =
-                        AdminCommand::OnlineResource { name: self.resource_name(provider), switches: Switches::WAIT };
+                    let online = AdminCommand::Resource(ResourceChange::Online {
+                        name: self.resource_name(provider),
+                        ignore_locked: false,
+                    })
+                    .waiting();
                     self.run(Some(provider), RolePart::Whole, online);
                 }
             }
@@ -95,7 +100,8 @@ impl Planner<'_> {
                 continue;
             }
             for node in current.excluded_owners.iter().filter(|node| !contains(&draft.excluded_owners, node)) {
-                let add = AdminCommand::AddPossibleOwner { resource: current.name.clone(), node: node.clone() };
+                let add =
+                    AdminCommand::Resource(ResourceChange::AddOwner { name: current.name.clone(), node: node.clone() });
                 self.run(Some(&draft.id), RolePart::Owners, add);
             }
             let excluded = draft.excluded_owners.iter().filter(|node| !contains(&current.excluded_owners, node));
@@ -107,7 +113,10 @@ impl Planner<'_> {
             return;
         }
         for (id, node) in removals {
-            let remove = AdminCommand::RemovePossibleOwner { resource: self.resource_name(id), node: node.clone() };
+            let remove = AdminCommand::Resource(ResourceChange::RemoveOwner {
+                name: self.resource_name(id),
+                node: node.clone(),
+            });
             match self.try_run(Some(id), RolePart::Owners, remove.clone()) {
                 Ok(()) => continue,
                 Err(refusal) if refusal.code == win32::ERROR_INVALID_STATE => {
@@ -115,11 +124,13 @@ impl Planner<'_> {
                         self.run(
                             None,
                             RolePart::Owners,
-                            AdminCommand::MoveGroup {
+                            AdminCommand::Group(GroupChange::Move {
                                 name: self.group_name(),
-                                node: Some(node),
-                                switches: Switches::WAIT,
-                            },
+                                node: None,
+                                to: Some(node),
+                                ignore_locked: false,
+                            })
+                            .waiting(),
                         );
                     }
                 }
@@ -147,7 +158,7 @@ impl Planner<'_> {
         self.run(
             None,
             RolePart::Whole,
-            AdminCommand::OnlineGroup { name: self.group_name(), node, switches: Switches::default() },
+            AdminCommand::Group(GroupChange::Online { name: self.group_name(), node, ignore_locked: false }),
         );
     }
 
@@ -182,7 +193,7 @@ impl Planner<'_> {
             if set.len() > 1 && sets.len() > 1 { format!("({})", names.join(" or ")) } else { names.join(" or ") }
         };
         let expression = sets.iter().map(write_set).collect::<Vec<_>>().join(" and ");
-        AdminCommand::SetDependencies { resource: self.resource_name(id), expression }
+        AdminCommand::Resource(ResourceChange::Depend { name: self.resource_name(id), expression: Some(expression) })
     }
 
     pub(super) fn is_online(&self, id: &str) -> bool {

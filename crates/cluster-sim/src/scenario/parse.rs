@@ -1,18 +1,20 @@
 //! The scenario parser: one pass, one table of verbs.
 //!
 //! A line is a verb and its arguments, or a resource name and its behaviour from now on. [`VERBS`] lists every verb
-//! with its syntax. An error gives the line, column and syntax; for an unknown word it lists all verbs.
+//! with its syntax. An error gives the line, column and syntax; for an unknown word it suggests a similar one.
 
 mod actions;
 mod arbitration;
 mod completion;
 mod conditions;
 mod setup;
+pub(super) mod shell_commands;
 mod sites;
 
 use cluster_api::rpc::Kind;
 use cluster_api::{Millis, Witness};
 use cluster_engine::state::properties;
+use cluster_view::admin_command;
 
 pub use self::completion::{Keyword, complete, keywords};
 use super::Failure;
@@ -31,10 +33,6 @@ const MAX_SCRIPT_NETWORKS: u32 = 4;
 pub const DEFAULT_UNTIL_TIMEOUT: Millis = Millis(60_000);
 /// The same with real timing, under which it takes a minute to lose a node and settle.
 const REAL_UNTIL_TIMEOUT: Millis = Millis(300_000);
-
-/// The verbs of `cluster lab` that inject or undo a fault.
-const LAB_FAULT_VERBS: [&str; 11] =
-    ["kill", "freeze", "thaw", "start", "stop", "cut", "restore", "unplug", "plug", "partition", "link"];
 
 /// The parsed step, or an error at the token that was read last.
 type ParseResult = Result<StepKind, SyntaxError>;
@@ -138,6 +136,7 @@ const VERBS: &[Verb] = &[
         VerbParser::Operation,
     ),
     verb("pause", "pause NODE [drain [force] [to NODE]] [from NODE]", Section::Anywhere, VerbParser::Operation),
+    verb("drain", "drain NODE [force] [to NODE] [from NODE]", Section::Anywhere, VerbParser::Operation),
     verb("resume", "resume NODE [failback | policy] [from NODE]", Section::Anywhere, VerbParser::Operation),
     verb("evict", "evict NODE [from NODE]", Section::Anywhere, VerbParser::Operation),
     verb("set", "set [private] PROPERTY VALUE... [of NAME] [from NODE]", Section::Anywhere, VerbParser::Operation),
@@ -383,8 +382,20 @@ impl Names {
         match new_name(step) {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
-            Some((_, name)) => self.resources.push(name),
-            None => {}
+            Some((Kind::Resource, name)) => self.resources.push(name),
+            Some(_) | None => {}
+        }
+    }
+}
+
+impl SymbolTable {
+    /// Like [`Names::learn`].
+    fn learn(&mut self, step: &StepKind) {
+        match new_name(step) {
+            Some((Kind::Node, name)) => self.nodes.push(name),
+            Some((Kind::Group, name)) => self.groups.push(name),
+            Some((Kind::Resource, name)) => self.resources.push(name),
+            Some(_) | None => {}
         }
     }
 }
@@ -392,7 +403,7 @@ impl Names {
 /// The name that an action gives to a node, a group or a resource.
 fn new_name(step: &StepKind) -> Option<(Kind, String)> {
     let StepKind::Action(Action::Operation(operation)) = step else { return None };
-    operation.commands.first()?.new_name().map(|(kind, name)| (kind, name.to_owned()))
+    operation.commands.first()?.command.new_name().map(|(kind, name)| (kind, name.to_owned()))
 }
 
 /// Parses one line that follows `begin`, in a cluster with these names.
@@ -453,22 +464,13 @@ fn parse_tokens(
     symbols: &mut SymbolTable,
     has_begun: &mut bool,
 ) -> Result<Option<ParsedLine>, SyntaxError> {
-    if tokens.get(0) == Some("cluster")
-        && let Some(kind) = actions::parse_service_command(tokens, symbols)?
-    {
-        return parse_end(kind, tokens).map(Some);
-    }
-    // `cluster lab` spells its faults as a scenario does.
-    if let (Some("cluster"), Some("lab"), Some(verb)) = (tokens.get(0), tokens.get(1), tokens.get(2))
-        && LAB_FAULT_VERBS.contains(&verb)
-    {
-        tokens.accept_phrase("cluster lab");
-    }
     let first = tokens.peek().map(str::to_ascii_lowercase).filter(|_| !actions::is_behaviour_line(tokens, symbols));
     let Some(verb) = first.and_then(|first| VERBS.iter().find(|v| v.keyword == first)) else {
         return actions::parse_behaviour_line(tokens, symbols).and_then(|kind| parse_end(kind, tokens)).map(Some);
     };
     match verb.section {
+        // As in `group move SQL`, whose first word also declares a group.
+        Section::Before if *has_begun && is_shell_noun_and_verb(tokens) => return Err(SyntaxError::MissingProgramName),
         Section::Before if *has_begun => return Err(SyntaxError::OnlyBeforeBegin { verb: verb.keyword }),
         Section::After if !*has_begun => return Err(SyntaxError::OnlyAfterBegin { verb: verb.keyword }),
         Section::Before | Section::After | Section::Anywhere => {}
@@ -477,6 +479,11 @@ fn parse_tokens(
     if symbols.nodes.is_empty() && verb.keyword != "nodes" && !is_declaration {
         return Err(SyntaxError::NodesNotDeclared);
     }
+    if verb.keyword == "cluster" {
+        tokens.expect_next("a verb")?;
+        return shell_commands::parse(tokens, symbols).map(Some);
+    }
+
     *has_begun |= verb.keyword == "begin";
     let device_count = symbols.devices.len();
     let kind = match &verb.parser {
@@ -490,12 +497,7 @@ fn parse_tokens(
     };
     let parsed = kind.and_then(|kind| match kind {
         Some(kind) => {
-            match new_name(&kind) {
-                Some((Kind::Node, name)) => symbols.nodes.push(name),
-                Some((Kind::Group, name)) => symbols.groups.push(name),
-                Some((_, name)) => symbols.resources.push(name),
-                None => {}
-            }
+            symbols.learn(&kind);
             // Whichever verb has declared a quorum device, its site may follow.
             let device = symbols.devices.get(device_count).map(|(name, _)| name.clone());
             let place = device.map(|device| sites::parse_device_site(device, tokens, symbols)).transpose()?.flatten();
@@ -506,6 +508,11 @@ fn parse_tokens(
         None => tokens.expect_end().map(|()| None),
     });
     parsed.map_err(|error| error.with_syntax(matching_form(verb, tokens).unwrap_or(verb.syntax)))
+}
+
+fn is_shell_noun_and_verb(tokens: &Tokens) -> bool {
+    let (Some(noun), Some(verb)) = (tokens.get(0), tokens.get(1)) else { return false };
+    admin_command::grammar().find_subcommand(noun).is_some_and(|noun| noun.find_subcommand(verb).is_some())
 }
 
 /// The one among the many forms of `expect` that has the line's second word.
@@ -523,10 +530,24 @@ pub(super) fn operation_verbs() -> String {
     format!("{}, fail ... on request", verbs.join(", "))
 }
 
-/// All verbs, comma-separated.
-pub(super) fn all_verbs() -> String {
-    let verbs: Vec<&str> = VERBS.iter().map(|v| v.keyword).collect();
-    verbs.join(", ")
+/// What to write instead of a line's unknown first word.
+pub(super) fn suggest_verb(word: &str, resources: &[String]) -> String {
+    /// The Jaro similarity from which a word counts as a misspelling.
+    const MIN_SIMILARITY: f64 = 0.8;
+    let grammar = admin_command::grammar();
+    if grammar.find_subcommand(word).is_some() {
+        return format!("did you mean `cluster {word}`?");
+    }
+    if let Some(suggestion) = admin_command::suggest_other_noun(&grammar, &[word.to_owned()]) {
+        return suggestion;
+    }
+
+    let candidates = VERBS.iter().map(|verb| verb.keyword).chain(resources.iter().map(String::as_str));
+    let scored = candidates.map(|candidate| (strsim::jaro(&word.to_lowercase(), &candidate.to_lowercase()), candidate));
+    match scored.max_by(|a, b| a.0.total_cmp(&b.0)) {
+        Some((similarity, candidate)) if similarity >= MIN_SIMILARITY => format!("did you mean '{candidate}'?"),
+        Some(_) | None => "common keywords are kill, cut, drain, move and fail".to_owned(),
+    }
 }
 
 /// Parses properties and their values, up to `of`, `from`, `at` or the end.

@@ -6,7 +6,7 @@
 use cluster_api::{Millis, Witness};
 use cluster_engine::state::properties::{Profile, Timing};
 use cluster_engine::{ArbitrationStep, NetworkLayout};
-pub use cluster_view::admin_command::AdminCommand;
+pub use cluster_view::admin_command::{AdminCommand, CommandLine};
 
 use super::Failure;
 use crate::arbitration::{self, Algorithm, Loader};
@@ -256,9 +256,23 @@ pub enum Action {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AdminRequest {
     /// They run in order, until one is refused. Most lines have only one.
-    pub commands: Vec<AdminCommand>,
+    pub commands: Vec<CommandLine>,
     /// `None`: any responsive node, preferably one in quorum.
     pub from: Option<String>,
+}
+
+impl AdminRequest {
+    /// A request whose commands do not wait.
+    pub fn new(commands: impl IntoIterator<Item = AdminCommand>, from: Option<String>) -> AdminRequest {
+        AdminRequest { commands: commands.into_iter().map(CommandLine::from).collect(), from }
+    }
+
+    /// The command, if there is only one.
+    #[must_use]
+    pub fn single_command(&self) -> Option<&AdminCommand> {
+        let [line] = self.commands.as_slice() else { return None };
+        Some(&line.command)
+    }
 }
 
 /// The result of a client's write.

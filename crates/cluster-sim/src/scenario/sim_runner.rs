@@ -15,7 +15,7 @@ use cluster_api::{Guid, Millis, NodeId, Operation, RequestError, Time, Witness};
 use cluster_engine::state::properties::{Profile, Timing};
 use cluster_engine::state::{ClusterState, Command, CommandOutput};
 use cluster_engine::{EngineSabotage, NetworkLayout, Notice};
-use cluster_view::admin_command::set_common;
+use cluster_view::admin_command::assignments;
 use cluster_view::history::{History, ResourceLane};
 
 use super::RunHistory;
@@ -518,7 +518,8 @@ impl SimRunner {
         if values.is_empty() {
             return Ok(());
         }
-        let operation = set_common(object, values).map_err(|refusal| SimError::Setup(refusal.into()))?;
+        let operation = assignments::set_common(object, &assignments::from_pairs(values))
+            .map_err(|refusal| SimError::Setup(refusal.into()))?;
         self.submit_setup(operation, None)
     }
 

@@ -3,9 +3,10 @@
 use cluster_api::{Millis, ParseWindowsVersionError};
 use cluster_engine::LayoutError;
 use cluster_engine::state::properties::ParseTimingError;
+use cluster_view::admin_command::CommandError;
 
 use super::Failure;
-use super::parse::{all_verbs, operation_verbs};
+use super::parse::{operation_verbs, suggest_verb};
 use super::tokens::MAX_TOKEN_BYTES;
 
 /// A syntax error and its column, from 1.
@@ -46,12 +47,14 @@ pub(super) enum SyntaxError {
     UndefinedName { expected: String, name: String, defined: Vec<String> },
     #[error("the name '{name}' is already in use")]
     DuplicateName { name: String },
-    #[error("'{found}' is neither a keyword ({}) nor a resource ({})", all_verbs(), list_names(.resources))]
+    #[error("'{found}' is neither a keyword nor a resource; {}", suggest_verb(.found, .resources))]
     UnknownVerb { found: String, resources: Vec<String> },
     #[error("'{verb}' is not a cluster operation (known: {})", operation_verbs())]
     NotAnOperation { verb: String },
-    #[error("'cluster {command}' cannot be simulated")]
-    NotSimulated { command: String },
+    #[error(transparent)]
+    Command(#[from] CommandError),
+    #[error("this is a shell command, so write 'cluster' before it")]
+    MissingProgramName,
     #[error("'{verb}' must come before 'begin'")]
     OnlyBeforeBegin { verb: &'static str },
     #[error("'{verb}' must come after 'begin'")]
@@ -72,7 +75,7 @@ pub(super) enum SyntaxError {
     DurationOutOfRange { limit: Millis, found: Millis },
     #[error(transparent)]
     Layout(#[from] LayoutError),
-    #[error("'for' needs a script; here write 'unplug' now and 'plug' later")]
+    #[error("a fault with 'for' or '--wait' needs a script; leave it out, and write the next step separately")]
     DurationOutsideScript,
     #[error("a property and its value are expected")]
     NoProperty,

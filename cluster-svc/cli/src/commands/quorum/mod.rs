@@ -5,7 +5,7 @@ pub(crate) mod cloud_witness;
 use anyhow::Result;
 use cluster_api::NodeId;
 use cluster_engine::quorum::explain_present;
-use cluster_view::{QuorumView, request};
+use cluster_view::QuorumView;
 use serde_json::json;
 
 use crate::args::SetQuorum;
@@ -15,8 +15,6 @@ use crate::session::Session;
 
 /// Default time to wait for the witness to vote, in seconds; that takes one arbitration and two of its host's heartbeats.
 const WITNESS_WAIT_S: u32 = 15;
-/// Bytes in a KB.
-const KB: u32 = 1024;
 
 pub(crate) async fn show(session: &Session) -> Result<()> {
     let quorum = session.client.quorum().await?;
@@ -63,11 +61,10 @@ fn voters_table(quorum: &QuorumView) -> String {
 }
 
 pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()> {
+    options.check().map_err(usage_error)?;
     let account = std::mem::take(&mut options.account);
     if options.cloud_witness {
         options.resource = Some(cloud_witness::bring_online(session, account).await?);
-    } else if account != crate::args::StorageAccount::default() {
-        return Err(usage_error("the account, key and endpoint options require --cloud-witness"));
     }
     if let Some(share) = options.node_and_file_share_majority.as_deref().filter(|name| name.starts_with(['/', '\\']))
         && session.client.resource(share).await.is_err()
@@ -78,28 +75,10 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
              resource online Share --wait` and `cluster quorum set --file-share-witness Share`"
         )));
     }
-    let SetQuorum { node_majority, node_and_disk_majority, node_and_file_share_majority, disk_only, resource, .. } =
-        options;
-    let (model, resource) = match (node_majority, node_and_disk_majority, node_and_file_share_majority, disk_only) {
-        (true, _, _, _) => (Some("NodeMajority"), None),
-        (false, Some(disk), _, _) => (Some("NodeAndDiskMajority"), Some(disk)),
-        (false, None, Some(share), _) => (Some("NodeAndFileShareMajority"), Some(share)),
-        (false, None, None, Some(disk)) => (Some("DiskOnly"), Some(disk)),
-        (false, None, None, None) => (None, resource),
-    };
-    let has_model = model.is_some() || resource.is_some();
-    if !has_model && options.path.is_none() && options.max_log_size.is_none() {
-        let text = "specify a quorum model, for example `cluster quorum set --node-and-disk-majority DISK` or \
-             `--node-majority`; see `cluster quorum set --help`";
-        return Err(usage_error(text));
-    }
-    let body = request::SetQuorum {
-        quorum_type: model.map(str::to_owned),
-        quorum_resource: resource,
-        path: options.path,
-        max_quorum_log_size: options.max_log_size.map(|kb| kb.saturating_mul(KB)),
-    };
-    let call = if has_model { session.client.set_quorum(&body) } else { session.client.patch_quorum(&body) };
+
+    let body = options.to_request();
+    let call =
+        if options.selects_model() { session.client.set_quorum(&body) } else { session.client.patch_quorum(&body) };
     let accepted = call.wait(session.wait.unwrap_or(WITNESS_WAIT_S)).await?;
     if session.json {
         return session.print(&accepted, String::new);

@@ -8,7 +8,7 @@ use cluster_api::rpc::Kind;
 use cluster_view::request::NewType;
 
 use super::objects;
-use crate::args::{CommonVerb, Restype};
+use crate::args::{CommonVerb, Restype, TypeChange};
 use crate::output;
 use crate::session::Session;
 
@@ -36,7 +36,9 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
         }
         // Handled before cluster discovery.
         Restype::New(_) | Restype::Link { .. } => Ok(()),
-        Restype::Unregister(named) => session.change(session.client.delete(Kind::ResourceType, &named.name)).await,
+        Restype::Change(TypeChange::Unregister(named)) => {
+            session.change(session.client.delete(Kind::ResourceType, &named.name)).await
+        }
         Restype::Each(CommonVerb::Show(named)) => {
             session.show(Kind::ResourceType, &named.name).await?;
             let warnings = if session.json {

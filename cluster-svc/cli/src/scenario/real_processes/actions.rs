@@ -4,13 +4,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use clap::Parser;
 use cluster_api::RequestError;
 use cluster_api::codes::win32;
 use cluster_client::rest::{self, Client};
+use cluster_lab::faults;
 use cluster_sim::fault::{Behaviour, Call, Fault, HealthCheck, ServiceFault};
 use cluster_sim::scenario::SimError;
 use cluster_sim::scenario::script::{AdminCommand, AdminRequest, WriteOutcome};
+use cluster_view::admin_command::CommandLine;
 use cluster_view::lab::{LabNodeView, NewNode};
 use cluster_view::{Accepted, RegistryValue};
 use rustix::process::{Pid, Signal, kill_process};
@@ -19,9 +20,10 @@ use stand_in::behaviour;
 use super::lab_client::to_request_error;
 use super::single_host_invariant::SingleHostCheck;
 use super::{POLL_INTERVAL, ScenarioCluster, TOLERANCE};
+use crate::args;
+use crate::args::{LabChange, NodeChange};
 use crate::error::CliError;
 use crate::session::Session;
-use crate::{args, lab_faults};
 
 /// The key below the root of the cluster registry that the scenario's clients write to.
 pub(super) const REGISTRY_KEY: &str = "Scenario";
@@ -57,8 +59,8 @@ impl ScenarioCluster {
     /// Sends an administrator's request of the script.
     pub(super) async fn send_admin_request(&mut self, request: &AdminRequest) -> Result<Result<(), RequestError>> {
         for command in &request.commands {
-            let response = match command {
-                AdminCommand::AddNode { name } => self.add_node(name).await?,
+            let response = match &command.command {
+                AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) => self.add_node(name).await?,
                 _ => self.run_command(command, request.from.as_deref()).await?,
             };
             if response.is_err() {
@@ -71,23 +73,25 @@ impl ScenarioCluster {
     /// Runs a command through the command line's own code, as if the user had typed it.
     pub(super) async fn run_command(
         &self,
-        command: &AdminCommand,
+        line: &CommandLine,
         via_node: Option<&str>,
     ) -> Result<Result<(), RequestError>> {
         let client = match self.node_client(via_node).await? {
             Ok(client) => client,
             Err(error) => return Ok(Err(error)),
         };
-        let mut parsed = args::Cluster::try_parse_from(["cluster".to_owned()].into_iter().chain(command.words()))?;
         // Printing a table could take further requests.
-        parsed.common.json = true;
-        parsed.common.endpoint = None;
-        if let AdminCommand::SetQuorum { .. } = command {
-            // As in the simulator, the next line does not wait for the witness.
-            parsed.common.wait = Some(0);
+        let mut common = args::Common { json: true, wait: line.wait, ..args::Common::default() };
+        if let AdminCommand::SetQuorum(_) = line.command {
+            // As in the simulator, the next line waits for the witness only with --wait.
+            common.wait.get_or_insert(0);
         }
-        let session = Session::with_client(client, &parsed.common, Box::new(std::io::sink()));
-        match Box::pin(crate::execute(&session, parsed.command)).await {
+        // Only the lab can start a service.
+        let is_start = matches!(line.command, AdminCommand::Node(NodeChange::Start(_)));
+        let client = if is_start { self.client.lab()?.clone() } else { client };
+
+        let session = Session::with_client(client, &common, Box::new(std::io::sink()));
+        match Box::pin(crate::execute(&session, line.command.clone().into())).await {
             Ok(()) => Ok(Ok(())),
             // The command was accepted. It is for the scenario to say which state it expects.
             Err(error) if matches!(error.downcast_ref(), Some(CliError::StateNotReached { .. })) => Ok(Ok(())),
@@ -163,7 +167,7 @@ impl ScenarioCluster {
                 _ => {}
             }
         }
-        let responses = lab_faults::inject(&client, &lab, &fault, None).await?;
+        let responses = faults::inject(&client, &lab, &fault, None).await?;
         for error in responses.into_iter().filter_map(Result::err).map(to_request_error) {
             let is_no_op = matches!(&error, RequestError::Refused(refusal)
                 if refusal.code == win32::ERROR_INVALID_STATE && !cluster_lab::is_start_failure(refusal));
@@ -179,7 +183,7 @@ impl ScenarioCluster {
         if fault == Fault::Heal
             && let Some(node) = self.fetch_status().await?.quorate_node()
         {
-            remarks.extend(lab_faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT)).await?.sentences());
+            remarks.extend(faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT)).await?.sentences());
         }
         for remark in remarks {
             self.listener.with_transcript(|transcript| transcript.record_response(self.clock.now(), &remark));

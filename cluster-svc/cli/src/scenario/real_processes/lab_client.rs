@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_api::codes::win32;
-use cluster_api::{Refusal, RequestError};
-use cluster_client::rest::{self, Client};
+use cluster_client::rest::Client;
 use cluster_lab::RunningLab;
+pub(super) use cluster_lab::faults::to_request_error;
 use cluster_view::lab::LabNodeView;
 
 /// Timeout of a status query to a node, which may be frozen.
@@ -43,20 +42,5 @@ impl LabClient {
     /// Like [`LabClient::node`], by name.
     pub(super) async fn find_node(&self, name: &str) -> Result<Option<Client>> {
         Ok(self.processes().await?.iter().find(|process| process.name == name).and_then(|process| self.node(process)))
-    }
-}
-
-/// A failed request as scenarios see it: a refusal, or an unknown outcome whenever the response is missing.
-pub(super) fn to_request_error(error: rest::Error) -> RequestError {
-    match error {
-        rest::Error::Refused(error) | rest::Error::OutcomeUnknown { error, .. } => error.into(),
-        rest::Error::NoResponse(error) | rest::Error::Interrupted { error, .. } => {
-            RequestError::unknown(format!("The request timed out ({}).", error.reason()))
-        }
-        rest::Error::UnexpectedResponse { .. }
-        | rest::Error::NameNotUsableInUrl(_)
-        | rest::Error::InvalidAddress { .. }
-        | rest::Error::TokenWithoutAuthority
-        | rest::Error::Setup(_) => Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()).into(),
     }
 }

@@ -10,6 +10,7 @@ use cluster_client::rest::{Call, Client};
 use cluster_sim::scenario::script::{Condition, CustomWitness};
 use cluster_view::Accepted;
 use cluster_view::admin_command::AdminCommand;
+use cluster_view::admin_command::assignments;
 use cluster_view::lab::SiteAction;
 use cluster_view::request::{Dependencies, Locks, NewGroup, NewResource, NewType, SetQuorum};
 use serde_json::Value;
@@ -18,8 +19,8 @@ use stand_in::behaviour;
 use super::cluster_status::CHANGE_TIMEOUT;
 use super::{POLL_INTERVAL, SETTLE_TIMEOUT, ScenarioCluster, resource_folder};
 use crate::arbitration::library::missing_library;
-use crate::commands::property_args;
 use crate::error::PathContext;
+use crate::error::invalid_usage;
 
 /// The type of all of a scenario's resources, except quorum devices.
 const STAND_IN: &str = "Stand-in";
@@ -133,7 +134,8 @@ impl ScenarioCluster {
         let assign = |(name, value): &(String, String)| {
             cluster_dll_test::typed_assignment(name, &value.replace("{dir}", &shared))
         };
-        let parameters = property_args::parse_private(&witness.values.iter().map(assign).collect::<Vec<_>>())?;
+        let parameters = assignments::parse_private(&witness.values.iter().map(assign).collect::<Vec<_>>())
+            .map_err(invalid_usage)?;
         let body = NewResource { parameters: Some(parameters), ..new_resource(name, DEVICE_GROUP, type_name, []) };
         self.request_or_fail(None, |client| client.create_resource(&body)).await?;
         self.request_or_fail(None, |client| client.online_resource(name, &Locks::default())).await?;
@@ -163,7 +165,7 @@ impl ScenarioCluster {
         if values.is_empty() {
             return Ok(());
         }
-        let command = AdminCommand::SetProperties { kind, name: name.to_owned(), values: values.to_vec() };
+        let command = AdminCommand::set_properties(kind, name.to_owned(), values).into();
         self.run_command(&command, None).await?.map_err(|error| anyhow!("failed ({}): {error}", error.code()))
     }
 

@@ -74,6 +74,10 @@ async fn stop(
 ) -> ApiResult<AcceptedResponse> {
     // A node cannot outlast its own stop, so its response says that the change is pending. A lab waits.
     query.seconds()?;
+    stop_cluster(&api).await
+}
+
+pub(super) async fn stop_cluster(api: &Api) -> ApiResult<AcceptedResponse> {
     if !api.read_state(|context| context.local.quorate).await? {
         let text = "This node has no contact with a majority of the cluster, so it cannot stop the cluster. Stop each node \
              separately (cluster node stop NAME).";

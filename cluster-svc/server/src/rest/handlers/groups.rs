@@ -2,13 +2,11 @@
 
 use cluster_api::object::Object;
 use cluster_api::rpc::Kind;
-use cluster_api::{ChangeOptions, NodeRef, Operation, ProviderChange, Refusal};
-use cluster_engine::state::ClusterState;
+use cluster_api::{ChangeOptions, NodeRef, Operation, ProviderChange};
 use cluster_view::request::{Dependencies, Locks, NewGroup, NewRule, NewSet, Target};
 use cluster_view::{ChangeTarget, GroupView, PlacementView, RuleView, SetView, lookup};
 use serde::Deserialize;
 
-use super::objects::wait_target;
 use crate::requests::operations::new_id;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
@@ -163,7 +161,7 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
 /// Routes for the dependencies of a group or group set on other groups and group sets.
 fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
     let plan = |dependent: Object, change: ProviderChange| {
-        let changed = wait_target(&dependent);
+        let changed = ChangeTarget::of(&dependent);
         ChangePlan::new(Operation::SetProviders { dependent, change }, changed)
     };
     let list_path = format!("{path}/dependencies");
@@ -182,7 +180,7 @@ fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &provider_path,
             &format!("Makes {noun} depend on a group or a group set"),
             move |state, [name, provider], Empty {}| {
-                Ok(plan(state.find_object(kind, name)?, ProviderChange::Add(self::find_provider(state, provider)?)))
+                Ok(plan(state.find_object(kind, name)?, ProviderChange::Add(lookup::provider(state, provider)?)))
             },
         ),
         change_route(
@@ -190,15 +188,10 @@ fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &provider_path,
             &format!("Removes a dependency of {noun}"),
             move |state, [name, provider], Empty {}| {
-                Ok(plan(state.find_object(kind, name)?, ProviderChange::Remove(self::find_provider(state, provider)?)))
+                Ok(plan(state.find_object(kind, name)?, ProviderChange::Remove(lookup::provider(state, provider)?)))
             },
         ),
     ]
-}
-
-/// Finds a group by name, or failing that a group set.
-fn find_provider(state: &ClusterState, name: &str) -> Result<Object, Refusal> {
-    state.find_object(Kind::Group, name).or_else(|_| state.find_object(Kind::GroupSet, name))
 }
 
 async fn delete(

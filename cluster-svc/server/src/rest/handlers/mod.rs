@@ -3,6 +3,7 @@
 pub(crate) mod arbitration_steps;
 pub(crate) mod cloud_witness;
 pub(crate) mod cluster;
+pub mod commands;
 pub mod configuration;
 pub(crate) mod disks;
 pub(crate) mod entry_points;

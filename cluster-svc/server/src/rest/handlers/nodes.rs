@@ -6,9 +6,9 @@ use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use cluster_api::codes::win32;
-use cluster_api::{DrainMode, Failback, NodeId, NodeRef, Operation, Refusal};
+use cluster_api::{DrainMode, NodeId, NodeRef, Operation, Refusal};
 use cluster_engine::state::NodeState;
-use cluster_view::request::{FailbackMode, Pause, Resume};
+use cluster_view::request::{PREFIX, Pause, Resume};
 use cluster_view::{Accepted, ChangeTarget, NodeView, lookup};
 
 use crate::rest::Api;
@@ -48,11 +48,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
         ),
         change_route(Method::Post, "/nodes/{node}/resume", "Resumes a node", |state, [name], body: Resume| {
             let node = lookup::node(state, name)?.id;
-            let failback = match body.failback {
-                FailbackMode::NoFailback => Failback::None,
-                FailbackMode::Immediate => Failback::Immediate,
-                FailbackMode::Policy => Failback::Policy,
-            };
+            let failback = body.failback.into();
             Ok(ChangePlan::new(Operation::ResumeNode { node: node.into(), failback }, ChangeTarget::Node(node)))
         }),
         change_route(
@@ -83,16 +79,19 @@ async fn stop(
     PathParams(name): PathParams<String>,
     QueryParams(query): QueryParams<WaitQuery>,
     hop: Hop,
-    uri: Uri,
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<Response> {
-    let wait = query.seconds()?;
-    let node = api.read_state(move |context| lookup::node(context.state, &name).map(|n| n.id)).await??;
+    stop_service(&api, &name, query.seconds()?, hop).await
+}
+
+pub(super) async fn stop_service(api: &Api, name: &str, wait: Option<u32>, hop: Hop) -> ApiResult<Response> {
+    let node = api.read_state(move |context| lookup::node(context.state, name).map(|n| n.id)).await??;
     if node != api.backend.node_info().node {
+        let uri: Uri = format!("{PREFIX}/nodes/{node}/stop").parse().expect("a node id is a number");
         let request = PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: None };
         let response = api.forward(request).await?;
         return Ok(match wait.filter(|_| response.status().is_success()) {
-            Some(seconds) => AcceptedResponse(wait_until_down(&api, node, seconds).await).into_response(),
+            Some(seconds) => AcceptedResponse(wait_until_down(api, node, seconds).await).into_response(),
             None => response,
         });
     }

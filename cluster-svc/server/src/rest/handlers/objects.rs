@@ -75,7 +75,7 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
                 let values =
                     body.properties.map(|properties| common_properties::parse(kind, &properties)).transpose()?;
                 let rename = body.name.map(|name| Operation::Rename { object: object.clone(), name });
-                Ok(ChangePlan::batch(batch_with_properties(rename, object.clone(), values), wait_target(&object)))
+                Ok(ChangePlan::batch(batch_with_properties(rename, object.clone(), values), ChangeTarget::of(&object)))
             },
         ),
         map_route(
@@ -133,16 +133,6 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
     ]
 }
 
-/// What to report and wait for after a change of `object`.
-pub(super) fn wait_target(object: &Object) -> ChangeTarget {
-    match object {
-        Object::Node(id) => ChangeTarget::Node(*id),
-        Object::Group(id) => ChangeTarget::Group(*id),
-        Object::Resource(id) => ChangeTarget::Resource(*id),
-        _ => ChangeTarget::Setting,
-    }
-}
-
 /// The operation `first`, if any, followed by one that sets the common properties `values` of `object`, if any.
 pub(super) fn batch_with_properties(
     first: Option<Operation>,
@@ -165,7 +155,7 @@ async fn set_parameters(
     let object = api.read_state(|context| context.state.find_object(kind, name)).await??;
     let note =
         if properties.is_empty() { None } else { private_properties::set(api, &object, properties, hop).await? };
-    let mut accepted = api.wait_settled(wait_target(&object), wait).await;
+    let mut accepted = api.wait_settled(ChangeTarget::of(&object), wait).await;
     accepted.note = note;
     Ok(AcceptedResponse(accepted))
 }

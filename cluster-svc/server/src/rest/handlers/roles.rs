@@ -6,25 +6,19 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
+use cluster_api::Refusal;
 use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::{Operation, Refusal};
-use cluster_config::role::{RoleStep, plan_role};
-use cluster_view::admin_command::{AdminCommand, assignments_to_json};
+use cluster_config::role::plan_role;
 use cluster_view::lookup;
 use cluster_view::role::{PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView};
 use serde::Deserialize;
 
-use super::resources::roll_back_create;
+use super::commands;
 use crate::http::large_responses;
 use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams};
-use crate::rest::forward::Hop;
 use crate::rest::route::{Consistency, Method, Route, get_route, route};
 use crate::rest::{Api, private_properties};
-
-/// How long a command with `--wait` waits, in seconds; as on the command line.
-const STEP_WAIT_S: u32 = 60;
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
     let apply_summary = "Creates or changes a group and its resources to match a draft; dry_run=true only plans";
@@ -83,8 +77,8 @@ async fn apply(
     let mut notes = Vec::new();
     while !query.dry_run && plan.problems.is_empty() && notes.len() < plan.steps.len() {
         let step = &plan.steps[notes.len()];
-        match execute(&api, step).await {
-            Ok(note) => notes.push(note),
+        match commands::execute(&api, &step.command, step.id).await {
+            Ok(accepted) => notes.push(accepted.note),
             Err(error) => plan.problems.push(step.problem(&error.refusal)),
         }
     }
@@ -93,26 +87,4 @@ async fn apply(
         step.note = note;
     }
     Ok(Json(view))
-}
-
-/// Carries out a command. Private properties go through the resource's library, which checks and stores them.
-/// Returns a note if they take effect only after a restart.
-async fn execute(api: &Api, step: &RoleStep) -> ApiResult<Option<String>> {
-    let object = Object::Resource(step.id);
-    if let AdminCommand::SetParameters { values, .. } = &step.command {
-        return private_properties::set(api, &object, &assignments_to_json(values), Hop::first()).await;
-    }
-    let mut operations = api.read_state(|context| step.command.operations(context.state, step.id, &[])).await??;
-    operations.retain(|operation| !matches!(operation, Operation::SetPrivate { .. }));
-    api.submit(operations).await?;
-    if let AdminCommand::CreateResource { parameters, .. } = &step.command
-        && !parameters.is_empty()
-        && let Err(error) = private_properties::set(api, &object, &assignments_to_json(parameters), Hop::first()).await
-    {
-        return Err(roll_back_create(api, step.id, error).await);
-    }
-    if let Some(target) = api.read_state(|context| step.command.wait_target(context.state)).await? {
-        api.wait_settled(target, Some(STEP_WAIT_S)).await;
-    }
-    Ok(None)
 }

@@ -1,10 +1,14 @@
 //! Parses action lines: operations submitted to the cluster, and injected faults.
 
+use cluster_api::Witness;
 use cluster_api::rpc::Kind;
-use cluster_api::{DrainMode, Failback, Witness};
 use cluster_engine::quorum::Model;
 use cluster_engine::state::RULE_TYPES;
-use cluster_view::admin_command::{AdminCommand, Switches};
+use cluster_view::admin_command::AdminCommand;
+use cluster_view::admin_command::verbs::{
+    AffinityRuleChange, DependencyVerb, GroupChange, LabChange, Named, NodeChange, ResourceChange,
+};
+use cluster_view::request::{FailbackMode, RuleType};
 
 use super::super::script::{Action, AdminRequest, StepKind};
 use super::super::syntax_error::SyntaxError;
@@ -30,87 +34,104 @@ pub(super) const BEHAVIOURS: &[(&str, &str)] = &[
 pub(super) fn parse_operation(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminRequest, SyntaxError> {
     let verb = tokens.expect_next("an operation")?;
     let commands = match verb.to_ascii_lowercase().as_str() {
-        "cluster" => {
-            let words: Vec<String> = std::iter::from_fn(|| tokens.expect_next("a word").ok()).collect();
-            let commands =
-                AdminCommand::from_words(&words).ok_or(SyntaxError::NotSimulated { command: words.join(" ") })?;
-            return Ok(AdminRequest { commands, from: None });
-        }
+        "cluster" => return Ok(AdminRequest { commands: vec![super::shell_commands::read(tokens)?], from: None }),
         "join" => {
             let name = match super::setup::parse_new_name(tokens, symbols, "node") {
                 // It may have been evicted by then. The cluster refuses a member that is up.
                 Err(SyntaxError::DuplicateName { name }) if symbols.nodes.find(&name).is_some() => name,
                 result => result?,
             };
-            return Ok(AdminRequest { commands: vec![AdminCommand::AddNode { name }], from: None });
+            return Ok(AdminRequest::new(
+                [AdminCommand::Lab(LabChange::Add { name: Some(name), subnets: Vec::new() })],
+                None,
+            ));
         }
-        "restart" => AdminCommand::restart(tokens.resource(symbols)?),
         "depend" => {
             let group = tokens.group(symbols)?;
             tokens.expect_keyword("on")?;
-            let depend = |provider| AdminCommand::AddGroupDependency { group: group.clone(), provider };
+            let depend = |provider| {
+                AdminCommand::Dependency(Kind::Group, DependencyVerb::AddDependency { name: group.clone(), provider })
+            };
             tokens.groups(symbols)?.into_iter().map(depend).collect()
         }
         "rule" => {
             let name = tokens.expect_next("the name of an affinity rule")?;
-            let rule_type = tokens.one_of("a type of affinity rule", &RULE_TYPES.map(|(word, _)| word))?;
-            let mut commands = vec![AdminCommand::CreateRule { name: name.clone(), rule_type }];
+            let rule_type = match tokens.one_of("a type of affinity rule", &RULE_TYPES.map(|(word, _)| word))?.as_str()
+            {
+                "SameFaultDomain" => RuleType::SameFaultDomain,
+                "SameNode" => RuleType::SameNode,
+                "DifferentFaultDomain" => RuleType::DifferentFaultDomain,
+                _ => RuleType::DifferentNode,
+            };
+            let mut commands =
+                vec![AdminCommand::AffinityRule(AffinityRuleChange::Create { name: name.clone(), rule_type })];
             for group in tokens.groups(symbols)? {
-                commands.push(AdminCommand::AddToRule { rule: name.clone(), group });
+                commands.push(AdminCommand::AffinityRule(AffinityRuleChange::Add { name: name.clone(), group }));
             }
             commands
         }
         _ => vec![parse_command(verb, tokens, symbols)?],
     };
-    Ok(AdminRequest { commands, from: parse_node_after("from", tokens, symbols)? })
+    Ok(AdminRequest::new(commands, parse_node_after("from", tokens, symbols)?))
 }
 
 /// Parses what follows a verb that is short for one command.
 fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminCommand, SyntaxError> {
-    let switches = Switches::default();
+    let ignore_locked = false;
     Ok(match verb.to_ascii_lowercase().as_str() {
         verb @ ("online" | "offline" | "delete") => {
             let name = tokens.group_or_resource(symbols)?;
             match (verb, symbols.kind_of(&name)) {
-                ("online", Kind::Group) => {
-                    AdminCommand::OnlineGroup { name, node: parse_node_after("on", tokens, symbols)?, switches }
-                }
-                ("online", _) => AdminCommand::OnlineResource { name, switches },
-                ("offline", Kind::Group) => AdminCommand::OfflineGroup { name, switches },
-                ("offline", _) => {
-                    AdminCommand::OfflineResource { name, force: tokens.accept("force"), temporary: false, switches }
-                }
-                (_, Kind::Group) => AdminCommand::DeleteGroup { name, force: tokens.accept("force") },
-                (_, _) => AdminCommand::DeleteResource { name },
+                ("online", Kind::Group) => AdminCommand::Group(GroupChange::Online {
+                    name,
+                    node: parse_node_after("on", tokens, symbols)?,
+                    ignore_locked,
+                }),
+                ("online", _) => AdminCommand::Resource(ResourceChange::Online { name, ignore_locked }),
+                ("offline", Kind::Group) => AdminCommand::Group(GroupChange::Offline { name, ignore_locked }),
+                ("offline", _) => AdminCommand::Resource(ResourceChange::Offline {
+                    name,
+                    force: tokens.accept("force"),
+                    temporary: false,
+                    ignore_locked,
+                }),
+                (_, Kind::Group) => AdminCommand::Group(GroupChange::Delete { name, force: tokens.accept("force") }),
+                (_, _) => AdminCommand::Resource(ResourceChange::Delete(Named { name })),
             }
         }
         "move" => {
             let name = tokens.group(symbols)?;
-            AdminCommand::MoveGroup { name, node: parse_node_after("to", tokens, symbols)?, switches }
+            AdminCommand::Group(GroupChange::Move {
+                name,
+                node: None,
+                to: parse_node_after("to", tokens, symbols)?,
+                ignore_locked,
+            })
         }
         "fail" => {
             let name = tokens.resource(symbols)?;
             tokens.expect_keyword("on")?;
             tokens.expect_keyword("request")?;
-            AdminCommand::FailResource { name }
+            AdminCommand::Resource(ResourceChange::Fail(Named { name }))
         }
-        "pause" => {
+        "restart" => AdminCommand::Resource(ResourceChange::Restart(Named { name: tokens.resource(symbols)? })),
+        verb @ ("pause" | "drain") => {
             let name = tokens.node(symbols)?;
-            let drain = tokens.accept("drain");
+            let drain = verb == "drain" || tokens.accept("drain");
             let force = drain && tokens.accept("force");
             let target = if drain { parse_node_after("to", tokens, symbols)? } else { None };
-            AdminCommand::PauseNode { name, drain: DrainMode::from_switches(drain, force), target }
+            AdminCommand::Node(NodeChange::Pause { name, drain, force, target })
         }
         "resume" => {
             let name = tokens.node(symbols)?;
             let failback = match () {
-                () if tokens.accept("failback") => Failback::Immediate,
-                () if tokens.accept("policy") => Failback::Policy,
-                () => Failback::None,
+                () if tokens.accept("failback") => FailbackMode::Immediate,
+                () if tokens.accept("policy") => FailbackMode::Policy,
+                () => FailbackMode::NoFailback,
             };
-            AdminCommand::ResumeNode { name, failback }
+            AdminCommand::Node(NodeChange::Resume { name, failback })
         }
-        "evict" => AdminCommand::EvictNode { name: tokens.node(symbols)? },
+        "evict" => AdminCommand::Node(NodeChange::Evict(Named { name: tokens.node(symbols)? })),
         "set" => {
             let is_private = tokens.accept("private");
             let values = property_values(tokens)?;
@@ -122,9 +143,9 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
                 kind = symbols.kind_of(&name);
             }
             if is_private {
-                AdminCommand::SetParameters { kind, name, values }
+                AdminCommand::set_parameters(kind, name, &values)
             } else {
-                AdminCommand::SetProperties { kind, name, values }
+                AdminCommand::set_properties(kind, name, &values)
             }
         }
         "stop" => {
@@ -136,7 +157,7 @@ fn parse_command(verb: String, tokens: &mut Tokens, symbols: &SymbolTable) -> Re
             tokens.expect_keyword("quorum")?;
             let value = if tokens.one_of("a dynamic quorum setting", &["on", "off"])? == "on" { "1" } else { "0" };
             let values = vec![("DynamicQuorum".to_owned(), value.to_owned())];
-            AdminCommand::SetProperties { kind: Kind::Cluster, name: String::new(), values }
+            AdminCommand::set_properties(Kind::Cluster, String::new(), &values)
         }
         _ => return Err(SyntaxError::NotAnOperation { verb }),
     })
@@ -161,7 +182,7 @@ fn parse_quorum(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminComma
         }
     };
     let witness = model.witness().map(|kind| parse_device_name(tokens, symbols, kind)).transpose()?;
-    Ok(AdminCommand::SetQuorum { model, witness })
+    Ok(AdminCommand::set_quorum(model, witness))
 }
 
 /// Parses the name of a quorum device of this kind.
@@ -186,10 +207,10 @@ pub(super) fn parse_fail(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     tokens.expect_keyword("on")?;
     tokens.expect_keyword("request")?;
     let from = parse_node_after("from", tokens, symbols)?;
-    Ok(StepKind::Action(Action::Operation(AdminRequest {
-        commands: vec![AdminCommand::FailResource { name: resource }],
+    Ok(StepKind::Action(Action::Operation(AdminRequest::new(
+        [AdminCommand::Resource(ResourceChange::Fail(Named { name: resource }))],
         from,
-    })))
+    ))))
 }
 
 pub(super) fn parse_entry_point_fault(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
@@ -250,30 +271,11 @@ pub(super) fn parse_stop(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
         return parse_service_fault(tokens, symbols, ServiceFault::Stop);
     }
     let from = parse_node_after("from", tokens, symbols)?;
-    Ok(StepKind::Action(Action::Operation(AdminRequest { commands: vec![AdminCommand::StopCluster], from })))
+    Ok(StepKind::Action(Action::Operation(AdminRequest::new([AdminCommand::StopCluster], from))))
 }
 
 pub(super) fn parse_service_fault(tokens: &mut Tokens, symbols: &SymbolTable, kind: ServiceFault) -> ParseResult {
     Ok(fault_step(Fault::Service { kind, nodes: tokens.remaining_nodes(symbols)? }))
-}
-
-/// Parses `cluster node start` and `cluster node stop`, which act on the service itself. `None` for any other line.
-pub(super) fn parse_service_command(
-    tokens: &mut Tokens,
-    symbols: &SymbolTable,
-) -> Result<Option<StepKind>, SyntaxError> {
-    let is_start = tokens.accept_phrase("cluster node start");
-    if !is_start && !tokens.accept_phrase("cluster node stop") {
-        return Ok(None);
-    }
-    let node = tokens.node(symbols)?;
-    let kind = match is_start {
-        true if tokens.accept("--force-quorum") => ServiceFault::ForceQuorum,
-        true if tokens.accept("--prevent-quorum") => ServiceFault::PreventQuorum,
-        true => ServiceFault::Start,
-        false => ServiceFault::Stop,
-    };
-    Ok(Some(fault_step(Fault::of_node(kind, &node))))
 }
 
 /// Takes one node only: two nodes that force quorum separately would form two clusters.

@@ -1,44 +1,70 @@
-//! Injects a [`Fault`] into a lab, for `cluster lab` and `cluster scenario run --real`.
+//! Injects a [`Fault`] into a lab, for `cluster lab`, the dashboard and `cluster scenario run --real`.
 
-use anyhow::Result;
+use cluster_api::codes::win32;
+use cluster_api::{Refusal, RequestError};
 use cluster_client::rest::{self, Call, Client, NodeAction};
 use cluster_engine::NetworkLayout;
 use cluster_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
-use cluster_sim::scenario::SimError;
+use cluster_sim::scenario::script::{Action, StepKind};
+use cluster_sim::scenario::{Names, SimError, parse_line};
+use cluster_view::admin_command::verbs::LabChange;
+use cluster_view::admin_command::{AdminCommand, CommandLine};
 use cluster_view::lab::{
     CableChange, KillRequest, LabView, LinkChange, PartitionRequest, SiteAction, StartSwitches, StorageChange,
 };
 use cluster_view::states::ResourceState;
 use futures_util::future::join_all;
 
-use crate::error::usage_error;
+/// The fault that a scenario would read from the same command.
+///
+/// # Errors
+/// The command is not a fault, or names something that the lab does not have.
+pub fn parse(lab: &LabView, command: AdminCommand) -> Result<Fault, Refusal> {
+    let mut names = Names {
+        nodes: lab.nodes.iter().map(|node| node.name.clone()).collect(),
+        networks: (1..=lab.network_count).map(NetworkLayout::name).collect(),
+        ..Names::default()
+    };
+    if let AdminCommand::Lab(LabChange::Start { .. }) = command {
+        names.nodes.extend(lab.evicted_nodes.iter().cloned());
+    }
+    for site in &lab.sites {
+        names.sites.place_nodes(&site.name, site.nodes.iter().cloned());
+    }
+
+    let line = CommandLine::from(command).line();
+    match parse_line(&line, names).map_err(|failure| invalid(failure.text))? {
+        StepKind::Action(Action::Fault(fault)) => Ok(fault),
+        _ => Err(invalid(format!("'{line}' is not a fault; `cluster stop` stops the whole cluster"))),
+    }
+}
 
 /// Sends the requests for a fault to the lab, whose state is `lab`, and returns their responses. Each waits for up to `wait_s`
 /// seconds until its change is complete.
 ///
 /// # Errors
 /// If a lab has no such fault.
-pub(crate) async fn inject(
+pub async fn inject(
     client: &Client,
     lab: &LabView,
     fault: &Fault,
     wait_s: Option<u32>,
-) -> Result<Vec<Result<LabView, rest::Error>>> {
+) -> Result<Vec<Result<LabView, rest::Error>>, Refusal> {
     let fault = &match fault {
         Fault::Witness { cut } => {
-            let witness = client.quorum().await?.quorum_resource;
-            let device = witness.ok_or_else(|| usage_error(SimError::NoWitness.to_string()))?;
+            let witness = match client.quorum().await {
+                Ok(quorum) => quorum.quorum_resource,
+                Err(error) => return Ok(vec![Err(error)]),
+            };
+            let device = witness.ok_or_else(|| invalid(SimError::NoWitness.to_string()))?;
             Fault::Device { device, fault: DeviceFault::Broken(*cut) }
         }
         other => other.clone(),
     };
     let Some(calls) = calls(client, lab, fault) else {
-        return Err(usage_error(format!("a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`")));
+        return Err(invalid(format!("a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`")));
     };
-    let requests = calls.into_iter().map(|call| match wait_s {
-        Some(seconds) => call.wait(seconds).into_future(),
-        None => call.into_future(),
-    });
+    let requests = calls.into_iter().map(|call| call.wait_if(wait_s).into_future());
     // One node at a time would let dynamic quorum adjust in between, and a node that starts may need the others for a quorum.
     if matches!(fault, Fault::Service { .. }) {
         return Ok(join_all(requests).await);
@@ -115,11 +141,34 @@ fn node_call(client: &Client, kind: ServiceFault, node: &str) -> Call<LabView> {
 }
 
 /// What is still failed after [`Fault::Heal`].
-pub(crate) async fn find_unhealed(client: &Client) -> Result<Unhealed> {
+///
+/// # Errors
+/// No node answers.
+pub async fn find_unhealed(client: &Client) -> Result<Unhealed, rest::Error> {
     let failed = client.resources().await?.into_iter().filter(|resource| resource.state == ResourceState::Failed);
     let quarantined = client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
     Ok(Unhealed {
         failed_resources: failed.map(|resource| resource.name).collect(),
         quarantined_nodes: quarantined.map(|node| node.name).collect(),
     })
+}
+
+/// A failed request as a refusal, or as an unknown outcome whenever the response is missing.
+#[must_use]
+pub fn to_request_error(error: rest::Error) -> RequestError {
+    match error {
+        rest::Error::Refused(error) | rest::Error::OutcomeUnknown { error, .. } => error.into(),
+        rest::Error::NoResponse(error) | rest::Error::Interrupted { error, .. } => {
+            RequestError::unknown(format!("The request timed out ({}).", error.reason()))
+        }
+        rest::Error::UnexpectedResponse { .. }
+        | rest::Error::NameNotUsableInUrl(_)
+        | rest::Error::InvalidAddress { .. }
+        | rest::Error::TokenWithoutAuthority
+        | rest::Error::Setup(_) => Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()).into(),
+    }
+}
+
+fn invalid(text: String) -> Refusal {
+    Refusal::new(win32::ERROR_INVALID_PARAMETER, text)
 }

@@ -1,0 +1,117 @@
+//! `/commands`: carries out a command of the program `cluster`, as the route of its operation would.
+//!
+//! Only the shared grammar is accepted, so a request cannot reach local commands such as `dll build`.
+
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use cluster_api::codes::win32;
+use cluster_api::object::Object;
+use cluster_api::{Guid, Operation, Refusal, RequestError};
+use cluster_view::Accepted;
+use cluster_view::admin_command::verbs::{Assign, NodeChange, ObjectChange, ResourceChange};
+use cluster_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
+use cluster_view::request::RunCommand;
+use tokio::time::{Instant, sleep};
+
+use super::resources::roll_back_create;
+use super::{cluster, nodes, quorum};
+use crate::requests::operations::new_id;
+use crate::rest::change_plan::AcceptedResponse;
+use crate::rest::error::ApiResult;
+use crate::rest::extract::{JsonBody, QueryParams, WaitQuery};
+use crate::rest::forward::Hop;
+use crate::rest::route::{Consistency, Method, Route, route};
+use crate::rest::{Api, private_properties};
+
+/// A longer `--wait` is shortened to this many seconds.
+pub const MAX_WAIT_S: u32 = 300;
+/// How often a command with `--wait` is tried while its object is busy.
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+pub(in crate::rest) fn routes() -> Vec<Route> {
+    let summary = "Runs a command that changes the cluster; to wait for it, include --wait in its words";
+    vec![route(Method::Post, "/commands", summary, Consistency::Required, run).with_body::<RunCommand>()]
+}
+
+/// Reads the command of a request.
+///
+/// # Errors
+/// It has a mistake, or runs only in a shell.
+pub fn parse(body: &RunCommand) -> Result<CommandLine, Refusal> {
+    let CommandLine { command, wait } = CommandLine::parse(&body.words)?;
+    Ok(CommandLine { command, wait: wait.map(|seconds| seconds.min(MAX_WAIT_S)) })
+}
+
+async fn run(
+    State(api): State<Api>,
+    QueryParams(query): QueryParams<WaitQuery>,
+    hop: Hop,
+    JsonBody(body): JsonBody<RunCommand>,
+) -> ApiResult<Response> {
+    query.seconds()?;
+    let line = parse(&body)?;
+    if let Some(preparation) = line.preparation() {
+        execute(&api, &preparation, Guid::NIL).await?;
+    }
+
+    let accepted = match &line.command {
+        AdminCommand::Node(NodeChange::Stop(node)) => {
+            return nodes::stop_service(&api, &node.name, line.wait, hop).await;
+        }
+        AdminCommand::StopCluster => cluster::stop_cluster(&api).await?,
+        AdminCommand::SetQuorum(options) => {
+            let settings = api.read_state(|context| options.settings(context.state)).await?;
+            quorum::set_quorum(&api, line.wait, hop, settings).await?
+        }
+        _ => AcceptedResponse(execute(&api, &line, new_id()).await?),
+    };
+    Ok(accepted.into_response())
+}
+
+/// Carries out a command's operations. `id` is for the object that it creates. Private properties go through the
+/// resource's library, which checks and stores them.
+pub(super) async fn execute(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<Accepted> {
+    let note = match &line.command {
+        AdminCommand::Object(kind, ObjectChange::Params(Assign { name, values })) => {
+            let object = api.read_state(|context| context.state.find_object(*kind, name)).await??;
+            private_properties::set(api, &object, &assignments::parse_private(values)?, Hop::first()).await?
+        }
+        AdminCommand::Resource(ResourceChange::Create { parameters, .. }) if !parameters.is_empty() => {
+            let parameters = assignments::parse_private(parameters)?;
+            submit(api, line, id).await?;
+            if let Err(error) = private_properties::set(api, &Object::Resource(id), &parameters, Hop::first()).await {
+                return Err(roll_back_create(api, id, error).await);
+            }
+            None
+        }
+        _ => {
+            submit(api, line, id).await?;
+            None
+        }
+    };
+
+    let target = api.read_state(|context| line.command.wait_target(context.state)).await?;
+    Ok(Accepted { note, ..api.wait_settled(target, line.wait).await })
+}
+
+/// Commits a command's operations, except for private properties.
+async fn submit(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<()> {
+    let mut operations = api.read_state(|context| line.command.operations(context.state, id, &[])).await??;
+    operations.retain(|operation| !matches!(operation, Operation::SetPrivate { .. }));
+    if operations.is_empty() {
+        let text = "A node cannot start machines or inject faults. Run the command in a shell, or send it to a lab.";
+        return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
+    }
+
+    let deadline = Instant::now() + Duration::from_secs(line.wait.unwrap_or(0).into());
+    loop {
+        match api.submit(operations.clone()).await {
+            Err(RequestError::Refused(refusal)) if is_busy(&refusal) && Instant::now() < deadline => {
+                sleep(RETRY_INTERVAL).await
+            }
+            result => return Ok(result.map(drop)?),
+        }
+    }
+}
