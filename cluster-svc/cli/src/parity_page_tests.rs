@@ -37,7 +37,7 @@ fn parity_page_is_up_to_date() {
 fn views_tell_working_types_from_stand_ins() {
     use cluster_view::TypeImplementation::{self, BuiltIn, Library, StandIn};
     for info in clusres::TYPES {
-        let of = |dll_name: &str| TypeImplementation::of(info.name, dll_name, info.description().as_deref());
+        let of = |dll_name: &str| TypeImplementation::of(info.name, dll_name);
         assert_eq!(of(info.dll_name), if info.simulated.is_some() { StandIn } else { BuiltIn }, "{}", info.name);
         assert_eq!(of(clusres::SIMULATED_DLL_NAME), StandIn, "{}", info.name);
         assert_eq!(of("/opt/libown.so"), Library, "{}", info.name);

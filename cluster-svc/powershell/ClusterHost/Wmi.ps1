@@ -237,7 +237,7 @@ function Get-TypeMember($Type) {
     $key = "$Type $($Type.DllName)"
     if (-not $TypeMembers[$key]) {
         $table = Get-Json $Type "/resource-types/$([uri]::EscapeDataString($Type.Name))/property-table"
-        $required = @($table.RequiredDependencies) -match "'" -replace "^.*?'|'$"
+        $required = @($table.RequiredDependencyTypes) -ne $null
         $TypeMembers[$key] = @{ QuorumCapable = [bool] $table.IsQuorumCapable; RequiredDependencyTypes = [string[]] $required }
     }
     $TypeMembers[$key]

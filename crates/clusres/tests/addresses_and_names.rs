@@ -275,7 +275,7 @@ fn duplicate_and_invalid_names_are_refused() {
     let too_long = open_name(&cluster, "n1", "wrong", "TOO-LONG-FOR-NETBIOS", &["ip"]);
     assert_eq!(first.online(), Outcome::Online, "{}", log_text(&first));
     for (refused, expected) in [
-        (&second, ["event 1052): resource first on node n1", "error 52"]),
+        (&second, ["duplicate: resource first on node n1", "error 52, ERROR_DUP_NAME) (event 1052)"]),
         (&node_name, ["event 1050", "error 52"]),
         (&too_long, ["15", "error 123"]),
     ] {

@@ -146,7 +146,7 @@ fn hung_script_is_killed_and_enters_hang_mode() {
     assert!(!resource.looks_alive());
     assert_logged(
         &resource,
-        &["LooksAlive of generic script scripted is refused (event 1233: LooksAlive; IsAlive) because IsAlive hung"],
+        &["LooksAlive of generic script scripted is refused because IsAlive hung", "(event 1233: LooksAlive; IsAlive)"],
     );
     resource.terminate();
     assert_logged(&resource, &["Terminate of generic script scripted is refused"]);

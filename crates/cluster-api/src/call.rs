@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::codes::win32::{ERROR_RESMON_INVALID_STATE, ERROR_TIMEOUT};
+use crate::failure_event::FailureEvent;
 use crate::{Guid, Millis};
 
 /// The digest of these types: part of the version of every protocol that uses them.
@@ -257,6 +258,7 @@ pub enum Cause {
     Explained {
         /// The last error that the library logged during the failed call.
         message: String,
+        event: Option<FailureEvent>,
         /// The cause as detected by the monitor.
         cause: Box<Cause>,
     },

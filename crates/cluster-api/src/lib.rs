@@ -29,6 +29,7 @@ pub mod built_in_values;
 pub mod checkpoint;
 pub mod codes;
 pub mod device;
+pub mod failure_event;
 pub mod fields;
 pub mod flags;
 pub mod names;

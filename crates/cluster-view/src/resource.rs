@@ -174,7 +174,7 @@ impl TypeView {
         TypeView {
             name: config.name.clone(),
             display_name: config.display_name.clone(),
-            implementation: TypeImplementation::of(&config.name, &config.dll_name, description.as_deref()),
+            implementation: TypeImplementation::of(&config.name, &config.dll_name),
             description,
             dll_name: config.dll_name.clone(),
             looks_alive_poll_interval: config.looks_alive.0,
@@ -203,18 +203,16 @@ pub enum TypeImplementation {
 }
 
 impl TypeImplementation {
-    /// For the type with this name, `DllName` and `Description`.
+    /// For the type with this name and `DllName`.
     #[must_use]
-    pub fn of(name: &str, dll_name: &str, description: Option<&str>) -> TypeImplementation {
+    pub fn of(name: &str, dll_name: &str) -> TypeImplementation {
         let has_built_in_dll = same(dll_name, "clusres.dll") || same(dll_name, "clusres2.dll");
-        if has_built_in_dll && crate::implemented_types::NAMES.iter().any(|built_in| same(built_in, name)) {
-            TypeImplementation::BuiltIn
-        } else if same(dll_name, "simulated.dll")
-            || has_built_in_dll && description.is_some_and(|text| text.starts_with("Simulated"))
-        {
-            TypeImplementation::StandIn
-        } else {
-            TypeImplementation::Library
+        let built_in = crate::implemented_types::TYPES.iter().find(|(built_in, _)| same(built_in, name));
+        match built_in.filter(|_| has_built_in_dll) {
+            Some((_, true)) => TypeImplementation::BuiltIn,
+            Some((_, false)) => TypeImplementation::StandIn,
+            None if same(dll_name, "simulated.dll") => TypeImplementation::StandIn,
+            None => TypeImplementation::Library,
         }
     }
 }

@@ -170,6 +170,9 @@ pub struct PropertyTableView {
     pub properties: Vec<FieldView>,
     /// Its library demands a dependency on these: `a resource of type 'IP Address'`.
     pub required_dependencies: Vec<String>,
+    /// The resource types among those.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub required_dependency_types: Vec<String>,
     /// Its library says that its resources can be the witness (CLUS_CHAR_QUORUM); null if it did not answer.
     pub is_quorum_capable: Option<bool>,
     /// Why the private properties may be incomplete.

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use cluster_api::codes::win32;
+use cluster_api::failure_event::FailureEvent;
 use resapi_sys_mock::abi::{
     CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, CLUSRESDLL_STATUS_OFFLINE_BUSY,
     CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED,
@@ -43,6 +44,7 @@ pub struct Error {
     pub message: String,
     /// `CLUSRESDLL_STATUS_*`.
     pub(crate) flags: u32,
+    pub(crate) event: Option<FailureEvent>,
 }
 
 /// A Win32 error code, made from a constant in [`crate::codes::win32`].
@@ -77,7 +79,7 @@ impl<T, E: Into<Error>> ResultExt<T> for Result<T, E> {
 impl Error {
     /// An error with a Win32 code.
     pub fn new(code: impl Into<ErrorCode>, message: impl Into<String>) -> Self {
-        Self { code: code.into(), message: message.into(), flags: 0 }
+        Self { code: code.into(), message: message.into(), flags: 0, event: None }
     }
 
     /// The call was cancelled (995). [`crate::Worker::checkpoint`] and [`crate::Worker::sleep`] return this error.
@@ -89,6 +91,13 @@ impl Error {
     pub fn not_on_this_node(message: impl Into<String>) -> Self {
         let failure = Self::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, message);
         Self { flags: CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, ..failure }
+    }
+
+    /// Makes Wolfden log an event of [`crate::codes::events`] with this failure. `parameters` are the event's own,
+    /// without the resource's name if that is the first. On Windows, the event appears only in the cluster log.
+    #[must_use]
+    pub fn with_event(self, id: u32, parameters: &[&dyn fmt::Display]) -> Self {
+        Self { event: Some(FailureEvent::new(id, parameters)), ..self }
     }
 
     /// Puts `context` and a colon before the message.
@@ -107,9 +116,10 @@ impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} (error {}", self.message, self.code)?;
         match win32::name(self.code.0) {
-            Some(name) => write!(f, ", {name})"),
-            None => write!(f, ")"),
+            Some(name) => write!(f, ", {name})")?,
+            None => write!(f, ")")?,
         }
+        self.event.iter().try_for_each(|event| write!(f, " {event}"))
     }
 }
 

@@ -2,14 +2,19 @@
 #![forbid(unsafe_code)]
 
 use cluster_api::call::Cause;
+use cluster_api::failure_event::FailureEvent;
 
 /// Longer messages are truncated.
 const MAX_CHARS: usize = 500;
+/// What `resapi` puts before a message. It is left out, because the entry point is reported separately.
+const PREFIXES: [&str; 5] =
+    ["failed: ", "Online failed: ", "Offline failed: ", "IsAlive failed: ", "Arbitrate failed: "];
 
 /// The last error that a library logged for one resource during the current call.
 #[derive(Debug, Default)]
 pub(crate) struct LastError {
     message: Option<String>,
+    event: Option<FailureEvent>,
     /// The resource is being terminated: errors logged from now on do not explain the failure.
     is_frozen: bool,
 }
@@ -30,10 +35,10 @@ impl LastError {
         if self.is_frozen {
             return;
         }
-        // Strip the "<entry point> failed: " prefix: the entry point is reported separately.
-        let text = text.strip_prefix("failed: ").unwrap_or(text);
-        let message =
-            text.split_once(" failed: ").filter(|(call, _)| !call.contains(' ')).map_or(text, |(_, message)| message);
+        let (text, event) = FailureEvent::split_line(text);
+        self.event = event;
+
+        let message = PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text);
         let message: String = message.trim().trim_end_matches('.').chars().take(MAX_CHARS).collect();
         self.message = Some(message).filter(|message| !message.is_empty());
     }
@@ -55,7 +60,7 @@ impl LastError {
             | Cause::EventSignalled
             | Cause::NotOnThisNode { .. }
             | Cause::Reported { .. } => match self.message.take() {
-                Some(message) => Cause::Explained { message, cause: Box::new(cause) },
+                Some(message) => Cause::Explained { message, event: self.event.take(), cause: Box::new(cause) },
                 None => cause,
             },
             Cause::Exception { .. }
@@ -102,5 +107,19 @@ mod tests {
         assert_eq!(last_error.explain(Cause::LeaseLost), Cause::LeaseLost, "the library does not cause lease loss");
         let explained = last_error.explain(Cause::Reported { code: 5 });
         assert_eq!((explained.to_string().as_str(), explained.code()), ("the port is taken (code 5)", Some(5)));
+    }
+
+    #[test]
+    fn message_is_kept_and_its_event_is_typed() {
+        let event = FailureEvent::new(1563, &[&"/Share (old); w"]);
+        let mut last_error = LastError::default();
+        last_error.record(&format!("bind failed: denied {event}"));
+
+        let expected = Cause::Explained {
+            message: "bind failed: denied".into(),
+            event: Some(event),
+            cause: Box::new(Cause::IsAlive),
+        };
+        assert_eq!(last_error.explain(Cause::IsAlive), expected);
     }
 }

@@ -220,7 +220,7 @@ impl FakeService {
             _ => None,
         });
         match status {
-            Status::Failed(Cause::Explained { message: words, cause }) => {
+            Status::Failed(Cause::Explained { message: words, cause, .. }) => {
                 self.last_failure_message = words;
                 (generation, Status::Failed(*cause))
             }

@@ -9,11 +9,12 @@ const IS_IMPLEMENTED: usize = 11;
 /// The text of `crates/cluster-view/src/implemented_types.rs`.
 pub(super) fn render_implemented(types: &Rows) -> String {
     let mut text = String::from(
-        "//! The built-in types that do real work. Made from docs/reference/data/resource-types.csv by `cargo xtask codegen`.\n\n\
-         #[rustfmt::skip]\npub(crate) const NAMES: &[&str] = &[\n",
+        "//! The built-in types. Made from docs/reference/data/resource-types.csv by `cargo xtask codegen`.\n\n\
+         /// Each name, and whether the type does real work.\n\
+         #[rustfmt::skip]\npub(crate) const TYPES: &[(&str, bool)] = &[\n",
     );
-    for row in types.iter().filter(|row| row[IS_IMPLEMENTED] == "yes") {
-        push_line(&mut text, format_args!("    \"{}\",", row[NAME]));
+    for row in types {
+        push_line(&mut text, format_args!("    (\"{}\", {}),", row[NAME], row[IS_IMPLEMENTED] == "yes"));
     }
     text.push_str("];\n");
     text

@@ -254,14 +254,17 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
         syntax::RESCLASS => Some("a resource of a certain class, such as a disk".to_owned()),
         _ => None,
     };
-    let required_dependencies =
-        property_list::parse_values(&required).unwrap_or_default().iter().filter_map(describe_required).collect();
+    let required = property_list::parse_values(&required).unwrap_or_default();
+    let required_dependencies = required.iter().filter_map(describe_required).collect();
+    let named = required.iter().filter(|entry| entry.syntax == syntax::NAME);
+    let required_dependency_types = named.filter_map(|entry| wide::decode(entry.data)).collect();
+
     let fields = described.into_iter().filter(|description| !description.is_read_only).map(to_field).collect();
     let table = api.read_state(|context| {
         lookup::resource_type(context.state, resource_type)
             .map(|found| PropertyTableView::new(context.state, found, fields))
     });
-    Ok(PropertyTableView { required_dependencies, is_quorum_capable, note, ..table.await?? })
+    Ok(PropertyTableView { required_dependencies, required_dependency_types, is_quorum_capable, note, ..table.await?? })
 }
 
 fn to_field(description: Description) -> FieldView {

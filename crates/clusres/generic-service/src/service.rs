@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, ResourceType, Result, Worker, providers};
 
 use windows_service::service::{Service, ServiceAccess, ServiceState, ServiceStatus};
@@ -71,11 +71,9 @@ impl ResourceType for GenericService {
             match (status.current_state, controller.live_process(&status)) {
                 (ServiceState::Running, Some(process)) => return Ok(RunningService { controller, process }),
                 (ServiceState::Running | ServiceState::Stopped | ServiceState::StopPending, _) => {
-                    let text = format!(
-                        "the service {} stopped while starting (event 1042); see its own log",
-                        controller.name()
-                    );
-                    return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text));
+                    let text = format!("the service {} stopped while starting; see its own log", controller.name());
+                    return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text)
+                        .with_event(events::RES_GENSVC_FAILED_AFTER_START, &[]));
                 }
                 _ => wait_for_progress(&status, &mut checkpoint, cx)?,
             }
@@ -100,8 +98,9 @@ impl ResourceType for GenericService {
             | ServiceState::PausePending
             | ServiceState::Paused => Err(Error::new(
                 win32::ERROR_SERVICE_NOT_ACTIVE,
-                format!("the service {} is no longer running (event 1042)", controller.name()),
-            )),
+                format!("the service {} is no longer running", controller.name()),
+            )
+            .with_event(events::RES_GENSVC_FAILED_AFTER_START, &[])),
         }
     }
 
@@ -175,10 +174,10 @@ impl Controller {
             .map_err(|error| {
                 let name = self.name();
                 let problem = format!(
-                    "cannot be opened (event 1040); install it on every node that may own the group, or, if it is a program of this machine, describe it \
+                    "cannot be opened; install it on every node that may own the group, or, if it is a program of this machine, describe it \
                      in services/{name}.service of the shared folder"
                 );
-                self.to_failure(&problem, &error)
+                self.to_failure(&problem, &error).with_event(events::RES_GENSVC_OPEN_FAILED, &[])
             })
     }
 
@@ -217,7 +216,9 @@ impl Controller {
         if wanted != configured {
             self.set_command(&wanted)?;
         }
-        let started = service.start(&args).map_err(|error| self.to_failure("cannot be started (event 1041)", &error));
+        let started = service.start(&args).map_err(|error| {
+            self.to_failure("cannot be started", &error).with_event(events::RES_GENSVC_START_FAILED, &[])
+        });
         if wanted != original {
             self.set_command(&original)?;
         }

@@ -4,7 +4,7 @@ use std::io;
 use std::net::IpAddr;
 use std::process::{Command, Output};
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Error, Result};
 
 use crate::network::address_lease::LIFETIME_S;
@@ -34,13 +34,13 @@ pub(crate) fn choose_interface(subnet: Subnet, configured: &str) -> Result<Strin
         Error::new(
             win32::ERROR_CLUSTER_NETWORK_NOT_FOUND_FOR_IP,
             format!(
-                "no interface of this node is in the network of {0}/{1} (event 1045: {0}); choose {2}, or name the interface in the private \
+                "no interface of this node is in the network of {0}/{1}; choose {2}, or name the interface in the private \
                  property Interface",
                 subnet.address,
                 subnet.prefix,
                 loopback_hint(subnet.address)
             ),
-        )
+        ).with_event(events::RES_IPADDR_IPV4_ADDRESS_CREATE_FAILED, &[&subnet.address])
     })
 }
 
@@ -58,10 +58,8 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
     check_output(Command::new("ip").args(args).output()).map_err(|error| {
         let code = win32::ERROR_ACCESS_DENIED;
         let remedy = remedy(address);
-        Error::new(
-            code,
-            format!("{address} cannot be added to {interface} (event 1048: {interface}; {code}): {error}; {remedy}"),
-        )
+        Error::new(code, format!("{address} cannot be added to {interface}: {error}; {remedy}"))
+            .with_event(events::RES_IPADDR_INVALID_ADAPTER, &[&interface, &code])
     })
 }
 

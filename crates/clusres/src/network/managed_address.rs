@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::properties::Key;
 use resapi::{Error, Log, Result, ResultExt, Worker};
 use wolfden_os::network::{has_address, loopback_fallback};
@@ -82,9 +82,13 @@ impl ManagedAddress {
             return Err(Error::new(
                 win32::ERROR_NETWORK_NOT_AVAILABLE,
                 format!(
-                    "the interface of {0} failed its check (event 1077: {0}; {0}): the computer no longer has the address",
+                    "the interface of {0} failed its check: the computer no longer has the address",
                     self.subnet.address
                 ),
+            )
+            .with_event(
+                events::RES_IPADDR_IPV4_ADDRESS_INTERFACE_FAILED,
+                &[&self.subnet.address, &self.subnet.address],
             ));
         }
         Ok(())
@@ -173,8 +177,7 @@ fn record(instance: &Instance, address: IpAddr, effective: IpAddr) -> AddressRec
 pub(crate) fn in_use_failure(address: IpAddr, detail: &str) -> Error {
     Error::new(
         win32::ERROR_CLUSTER_IPADDR_IN_USE,
-        format!(
-            "{address} is in use (event 1049: {address}): {detail}; choose another address or take that resource offline"
-        ),
+        format!("{address} is in use: {detail}; choose another address or take that resource offline"),
     )
+    .with_event(events::RES_IPADDR_IN_USE, &[&address])
 }

@@ -4,7 +4,7 @@
 //! resources find it (see [`crate::network::claim_records`]).
 
 use cluster_api::built_in_values::netbios_name;
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::properties::Key;
 use resapi::{Context, Error, Result};
 
@@ -92,10 +92,11 @@ impl PublishedName {
             return Ok(());
         }
         let text = format!(
-            "{0} is no longer registered (event 1215: {0}): it was removed from the shared directory; bring the resource online again",
+            "{0} is no longer registered: it was removed from the shared directory; bring the resource online again",
             self.record.name
         );
-        Err(Error::new(win32::ERROR_INVALID_STATE, text))
+        Err(Error::new(win32::ERROR_INVALID_STATE, text)
+            .with_event(events::RES_NETNAME_NOT_REGISTERED_WITH_RDR, &[&self.record.name]))
     }
 
     /// Publishes `addresses` if they differ from the published ones.
@@ -119,10 +120,8 @@ fn check_name(name: &str, node: &str) -> Result<String> {
         Error::new(win32::ERROR_INVALID_NAME, format!("the network name `{name}` is invalid; {advice}"))
     })?;
     if cluster_api::names::same(name, node) {
-        let text = format!(
-            "{name} is the name of this node (event 1050: {name}); set the private property Name to another name"
-        );
-        return Err(Error::new(win32::ERROR_DUP_NAME, text));
+        let text = format!("{name} is the name of this node; set the private property Name to another name");
+        return Err(Error::new(win32::ERROR_DUP_NAME, text).with_event(events::RES_NETNAME_DUPLICATE, &[&name]));
     }
     Ok(name.to_owned())
 }
@@ -132,10 +131,8 @@ fn duplicate_failure(name: &str, other: Option<&NameRecord>) -> Error {
         || "another resource is registering it right now".to_owned(),
         |other| format!("resource {} on node {} has it", other.resource, other.node),
     );
-    Error::new(
-        win32::ERROR_DUP_NAME,
-        format!("the network name {name} is a duplicate (event 1052): {detail}; choose another name"),
-    )
+    Error::new(win32::ERROR_DUP_NAME, format!("the network name {name} is a duplicate: {detail}; choose another name"))
+        .with_event(events::RES_NETNAME_CANT_ADD_NAME_STATUS, &[])
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use cluster_api::built_in_values;
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Error, Result};
 
 /// An address and its network.
@@ -20,7 +20,7 @@ impl Subnet {
     /// other address needs one.
     ///
     /// # Errors
-    /// `ERROR_INVALID_PARAMETER` with the text of event 1047 (address) or 1046 (mask).
+    /// `ERROR_INVALID_PARAMETER` with event 1047 (address) or 1046 (mask).
     pub(crate) fn parse(address: &str, mask: &str) -> Result<Subnet> {
         let address = parse_address(address)?;
         let prefix = match mask.trim() {
@@ -28,8 +28,9 @@ impl Subnet {
             mask => built_in_values::subnet_mask(mask).map_err(|_| {
                 Error::new(
                     win32::ERROR_INVALID_PARAMETER,
-                    format!("the subnet mask `{mask}` is invalid (event 1046); set SubnetMask to something like 255.255.255.0"),
+                    format!("the subnet mask `{mask}` is invalid; set SubnetMask to something like 255.255.255.0"),
                 )
+                .with_event(events::RES_IPADDR_INVALID_SUBNET, &[])
             })?,
         };
         // Networks of one or two addresses have no broadcast address (RFC 3021).
@@ -43,7 +44,7 @@ impl Subnet {
     /// loopback address and 64 for any other.
     ///
     /// # Errors
-    /// `ERROR_INVALID_PARAMETER` with the text of event 1047.
+    /// `ERROR_INVALID_PARAMETER` with event 1047.
     pub(crate) fn parse_v6(address: &str, prefix: u32) -> Result<Subnet> {
         let parsed = built_in_values::ipv6_address(address).map_err(|advice| invalid_address(address, advice))?;
         let default_prefix = if parsed.is_loopback() { 128 } else { 64 };
@@ -63,14 +64,16 @@ impl Subnet {
 }
 
 fn invalid_address(text: &str, advice: &str) -> Error {
-    let text = format!("the address `{text}` is invalid (event 1047); set Address again, and {advice}");
-    Error::new(win32::ERROR_INVALID_PARAMETER, text)
+    let text = format!("the address `{text}` is invalid; set Address again, and {advice}");
+    Error::new(win32::ERROR_INVALID_PARAMETER, text).with_event(events::RES_IPADDR_INVALID_ADDRESS, &[])
 }
 
 fn parse_address(text: &str) -> Result<Ipv4Addr> {
     if text.trim().is_empty() {
-        let text = "there is no address (event 1362: Address); set Address to a unicast IPv4 address";
-        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
+        let text = "there is no address; set Address to a unicast IPv4 address";
+        return Err(
+            Error::new(win32::ERROR_INVALID_PARAMETER, text).with_event(events::RES_IPADDR_MISSING_DATA, &[&"Address"])
+        );
     }
     built_in_values::ipv4_address(text).map_err(|advice| invalid_address(text, advice))
 }
@@ -119,7 +122,7 @@ mod tests {
         let check_invalid = |address: &str, mask: &str, event: &str| {
             let failure = Subnet::parse(address, mask).expect_err(address);
             assert_eq!(failure.code, win32::ERROR_INVALID_PARAMETER);
-            assert!(failure.message.contains(event), "{}", failure.message);
+            assert!(failure.to_string().contains(event), "{}", failure.message);
         };
         check_invalid("", "255.255.255.0", "event 1362: Address");
         for address in
@@ -162,7 +165,7 @@ mod tests {
         assert_eq!([length("::1", 0), length("fd00::1", 0), length("fd00::1", 48)], [128, 64, 48]);
         for address in ["", "127.0.0.1", "::", "ff02::1", "fe80::1", "fd00::1/64", "x"] {
             let failure = Subnet::parse_v6(address, 0).expect_err(address);
-            assert!(failure.message.contains("event 1047"), "{}", failure.message);
+            assert!(failure.to_string().contains("event 1047"), "{}", failure.message);
         }
     }
 }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
+use cluster_api::failure_event::FailureEvent;
 use resapi::codes::win32;
 use resapi::{Error, Guard, Log, Result, Worker};
 use wolfden_os::lab_clock::Instant;
@@ -170,8 +171,8 @@ impl Program {
                 if is_stopping.load(Ordering::SeqCst) {
                     return;
                 }
-                let event = exit_event.map(|id| format!(" (event {id})")).unwrap_or_default();
-                let mut text = format!("the {noun} {exit}{event}");
+                let event = exit_event.map(|id| format!(" {}", FailureEvent::new(id, &[]))).unwrap_or_default();
+                let mut text = format!("the {noun} {exit}");
                 // A program that gives up has usually said why.
                 if matches!(exit, ProgramExit::Exited(code) if code != 0) {
                     let _ = output_closed.recv_timeout(LAST_OUTPUT_TIMEOUT);
@@ -181,7 +182,7 @@ impl Program {
                     }
                 }
                 if !is_stopping.load(Ordering::SeqCst) {
-                    notice.fire(format_args!("{text}"));
+                    notice.fire(format_args!("{text}{event}"));
                 }
             }
         };

@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use cluster_api::failure_event::FailureEvent;
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
 use resapi::{Context, Error, FailureNotice, Log, QuorumLost, Result, Worker};
@@ -17,6 +18,7 @@ pub(crate) struct QuorumDevice {
     log: Log,
     /// The prefix of the log message about a loss.
     loss_message: &'static str,
+    loss_event: Option<FailureEvent>,
 }
 
 #[derive(Default)]
@@ -36,7 +38,13 @@ impl QuorumDevice {
         let shared = Arc::clone(&listeners);
         let ownership = Ownership::new(node, Box::new(move |text| log.info(text)))
             .with_maintenance_check(Box::new(move || is_in_maintenance(&shared)));
-        QuorumDevice { ownership, listeners, log, loss_message }
+        QuorumDevice { ownership, listeners, log, loss_message, loss_event: None }
+    }
+
+    /// Sets the event with which a loss fails the resource.
+    pub(crate) fn with_loss_event(mut self, id: u32) -> QuorumDevice {
+        self.loss_event = Some(FailureEvent::new(id, &[]));
+        self
     }
 
     /// Begins or ends maintenance, which also ends when the device is released. Call [`Self::reclaim`] before it ends.
@@ -130,8 +138,9 @@ impl QuorumDevice {
 
     fn on_lost(&self) -> OnLost {
         let (listeners, log, loss_message) = (Arc::clone(&self.listeners), self.log, self.loss_message);
+        let event = self.loss_event.as_ref().map(|event| format!(" {event}")).unwrap_or_default();
         Box::new(move |cause| {
-            let text = format!("{loss_message}: {cause}");
+            let text = format!("{loss_message}: {cause}{event}");
             log.severe(&text);
             let Listeners { resource, service, unmount, .. } =
                 std::mem::take(&mut *listeners.lock().unwrap_or_else(PoisonError::into_inner));

@@ -9,7 +9,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use cluster_api::registry::DEVICE_SIGNATURE;
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Result, Value};
 use wolfden_os::atomic_files;
 
@@ -57,7 +57,7 @@ pub(crate) fn check(instance: &Instance, location: &str, disk: &Path, found: Opt
     };
     let found = found.map_or("no signature".to_owned(), |found| format!("the signature {found}"));
     let text = format!(
-        "the disk of {} was not found (event 1034): its signature is {expected}, but on {} the folder {} has {found}. Mount \
+        "the disk of {} was not found: its signature is {expected}, but on {} the folder {} has {found}. Mount \
          the same file system there on every node. If the disk was replaced, accept the new one: cluster registry delete \
          'Resources\\{}' {DEVICE_SIGNATURE}",
         instance.name(),
@@ -65,7 +65,7 @@ pub(crate) fn check(instance: &Instance, location: &str, disk: &Path, found: Opt
         disk.display(),
         instance.id
     );
-    Err(Error::new(win32::ERROR_FILE_NOT_FOUND, text))
+    Err(Error::new(win32::ERROR_FILE_NOT_FOUND, text).with_event(events::RES_DISK_MISSING, &[]))
 }
 
 /// Makes the disk with this signature the resource's own.

@@ -90,8 +90,6 @@ fn with_event(failure: Error) -> Error {
     if failure.code != win32::ERROR_NOT_READY {
         return failure;
     }
-    Error::new(
-        failure.code,
-        format!("the cloud witness cannot be reached (event {EVENT_UNREACHABLE}): {}", failure.message),
-    )
+    Error::new(failure.code, format!("the cloud witness cannot be reached: {}", failure.message))
+        .with_event(EVENT_UNREACHABLE, &[])
 }

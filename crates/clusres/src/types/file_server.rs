@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use std::time::{Duration, Instant};
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, Required, ResourceType, Result, ResultExt, Worker, providers};
 use serde::{Deserialize, Serialize};
 
@@ -89,7 +89,10 @@ impl ResourceType for FileServer {
             samba.remove();
             Ok(())
         })?;
-        let name = self.provider_name().context("the file server cannot start (event 1608)")?;
+        let name = self
+            .provider_name()
+            .context("the file server cannot start")
+            .map_err(|failure| failure.with_event(events::RES_FILESERVER_LEADER_FAILED, &[]))?;
         let addresses: Vec<IpAddr> = name.addresses.iter().filter_map(|address| address.parse().ok()).collect();
         let Some(first) = addresses.first() else {
             return Err(Error::new(win32::ERROR_INVALID_STATE, format!("{} has no address", name.name)));
@@ -127,7 +130,8 @@ impl ResourceType for FileServer {
         program.check()?;
         self.samba.refresh_login(&samba::login_file(&self.instance.env.run_dir))?;
         TcpStream::connect_timeout(endpoint, CONNECT_TIMEOUT)
-            .context(format_args!("the file server does not answer at {endpoint} (event 1587)"))?;
+            .context(format_args!("the file server does not answer at {endpoint}"))
+            .map_err(|failure| failure.with_event(events::RES_FILESERVER_FSCHECK_FAILED, &[]))?;
         Ok(())
     }
 

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, ResourceType, Result, ResultExt, Worker};
 
 use crate::network::samba::{self, Samba};
@@ -69,7 +69,10 @@ impl ResourceType for FileShare {
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<Guard<ActiveShare>> {
-        let share = self.create_share(&settings).context("the share could not be created (event 1053)")?;
+        let share = self
+            .create_share(&settings)
+            .context("the share could not be created")
+            .map_err(|failure| failure.with_event(events::RES_SMB_CANT_CREATE_SHARE, &[]))?;
         cx.guard(share, |ActiveShare { name, server, .. }| match server {
             Some(server) => {
                 server.remove_share(name).context(format_args!("the share {name} stops with its file server"))
@@ -87,14 +90,15 @@ impl ResourceType for FileShare {
         let readable = std::fs::read_dir(folder).map(drop).map_err(Error::from);
         self.instance.env.storage_path().check().and(readable).map_err(|failure| {
             let (folder, code) = (folder.display(), failure.code);
-            let text =
-                format!("the share {name} cannot be read (event 1054: {name}; {folder}; {code}): {}", failure.message);
-            Error::new(code, text)
+            let text = format!("the share {name} cannot be read: {}", failure.message);
+            Error::new(code, text).with_event(events::RES_SMB_SHARE_NOT_FOUND, &[&name, &folder, &code])
         })?;
         if server.as_ref().is_some_and(|server| !server.has_share(name)) {
             let code = win32::ERROR_PATH_NOT_FOUND;
-            let text = format!("the share {name} no longer exists (event 1055: {name}; {}; {code})", folder.display());
-            return Err(Error::new(code, text));
+            let text = format!("the share {name} no longer exists");
+            return Err(
+                Error::new(code, text).with_event(events::RES_SMB_SHARE_FAILED, &[&name, &folder.display(), &code])
+            );
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use cluster_api::reservation::ArbitrationTiming;
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
 use wolfden_os::atomic_files::LockedFile;
 
@@ -54,8 +54,8 @@ impl ResourceType for FileShareWitness {
 
     fn open(cx: &Context) -> Result<Self> {
         let instance = Instance::open(cx)?;
-        let quorum_device =
-            QuorumDevice::new(&instance.env.node, &instance.context, "the file share witness was lost (event 1562)");
+        let quorum_device = QuorumDevice::new(&instance.env.node, &instance.context, "the file share witness was lost")
+            .with_loss_event(events::RES_FSW_ALIVEFAILURE);
         Ok(FileShareWitness { instance, device: quorum_device, lock: Mutex::default() })
     }
 
@@ -147,8 +147,8 @@ impl FileShareWitness {
     fn event_failure(&self, problem: &str, event: u32, failure: Error) -> Error {
         let name = self.instance.name();
         let share = self.instance.context.property(Settings::SHARE_PATH).unwrap_or_default();
-        let message = format!("file share witness {name} {problem} (event {event}: {share}): {}", failure.message);
-        Error::new(failure.code, message)
+        let message = format!("file share witness {name} {problem}: {}", failure.message);
+        Error::new(failure.code, message).with_event(event, &[&share])
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<LockedFile>> {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use cluster_api::names::NETWORK_NAME_VARIABLES;
+use resapi::codes::events;
 use resapi::{Context, Error, Properties, ResourceType, Result, ResultExt, Value, Worker};
 
 use crate::network::address_mapping::ProgramAddresses;
@@ -57,12 +58,11 @@ impl ResourceType for GenericApplication {
     fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
         self.program.start(&self.launch_options(&settings)?, cx, |failure| {
             let message = format!(
-                "the process of generic application {} could not be created (event 1039: {}): {}",
+                "the process of generic application {} could not be created: {}",
                 self.instance.name(),
-                failure.code,
                 failure.message
             );
-            Error::new(failure.code, message)
+            Error::new(failure.code, message).with_event(events::RES_GENAPP_CREATE_FAILED, &[&failure.code])
         })
     }
 

@@ -23,7 +23,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, ResourceType, Result, Value, Worker};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity;
@@ -168,7 +168,7 @@ impl GenericScript {
     fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, has_run: bool) {
         if let Some(entry) = hung_in {
             // Do not call the script: it would hang again. Its processes have been killed.
-            self.instance.context.log().error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry).message);
+            self.instance.context.log().error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry));
             return;
         }
         if !has_run {
@@ -338,13 +338,14 @@ impl GenericScript {
         Error::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
-                "{} of generic script {} did not finish within {} ms (event 1232: {0}) and was killed; raise \
+                "{} of generic script {} did not finish within {} ms and was killed; raise \
                  PendingTimeout or fix the script",
                 entry.name(),
                 self.instance.name(),
                 timeout.as_millis()
             ),
         )
+        .with_event(events::RES_GENSCRIPT_TIMEOUT, &[&entry.name()])
     }
 
     /// Lets Terminate interrupt an entry point. The script's own Terminate then cleans up after it.
@@ -383,7 +384,7 @@ impl GenericScript {
     fn check_hang_mode(&self, entry: ScriptEntryPoint) -> Result {
         let Some(hung_in) = self.state().hung_in else { return Ok(()) };
         let failure = self.hang_mode_failure(entry, hung_in);
-        self.instance.context.log().error(&failure.message);
+        self.instance.context.log().error(&failure);
         Err(failure)
     }
 
@@ -438,12 +439,13 @@ impl GenericScript {
         Error::new(
             win32::ERROR_RESOURCE_CALL_TIMED_OUT,
             format!(
-                "{} of generic script {} is refused (event 1233: {0}; {2}) because {2} hung before; bring the resource online again",
+                "{} of generic script {} is refused because {} hung before; bring the resource online again",
                 requested.name(),
                 self.instance.name(),
                 hung_in.name()
             ),
         )
+        .with_event(events::RES_GENSCRIPT_HANGMODE, &[&requested.name(), &hung_in.name()])
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

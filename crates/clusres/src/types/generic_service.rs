@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use cluster_api::codes::events::RES_GENSVC_FAILED_AFTER_START;
 use cluster_api::names::NETWORK_NAME_VARIABLES;
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Error, Properties, ResourceType, Result, Worker};
 
 use crate::environment;
@@ -61,9 +61,8 @@ impl ResourceType for GenericService {
         let launch = self.launch_options(&settings)?;
         self.program.start(&launch, cx, |failure| {
             let (name, program, code) = (&settings.service_name, &launch.command[0], failure.code);
-            let text =
-                format!("the service {name} could not be started (event 1041: {code}): {program}: {}", failure.message);
-            Error::new(code, text)
+            let text = format!("the service {name} could not be started: {program}: {}", failure.message);
+            Error::new(code, text).with_event(events::RES_GENSVC_START_FAILED, &[&code])
         })
     }
 
@@ -80,7 +79,8 @@ impl GenericService {
     fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
         let (name, shared_dir) = (&settings.service_name, &self.instance.env.shared_dir);
         let open_failure = |code: u32, reason: String| {
-            Error::new(code, format!("the service {name} could not be opened (event 1040: {code}): {reason}"))
+            Error::new(code, format!("the service {name} could not be opened: {reason}"))
+                .with_event(events::RES_GENSVC_OPEN_FAILED, &[&code])
         };
         let file = service_unit::find_unit(shared_dir, name).ok_or_else(|| {
             let missing = environment::services_dir(shared_dir).join(format!("{name}.service"));

@@ -2,7 +2,7 @@
 //!
 //! A lab accepts any address, and assigns one if none is set (see [`crate::network::address_mapping`]).
 
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::properties::FileTime;
 use resapi::{Context, Error, Properties, PropertyValue, ResourceClass, ResourceType, Result, Worker};
 
@@ -87,8 +87,9 @@ impl ResourceType for IpAddress {
         } else if settings.enable_dhcp {
             return Err(Error::new(
                 win32::ERROR_NOT_SUPPORTED,
-                "no lease can be obtained (event 1240): only a lab emulates DHCP; set EnableDhcp to 0 and Address to an address",
-            ));
+                "no lease can be obtained: only a lab emulates DHCP; set EnableDhcp to 0 and Address to an address",
+            )
+            .with_event(events::RES_IPADDR_OBTAIN_LEASE_FAILED, &[]));
         } else if is_emulated && settings.subnet_mask.trim().is_empty() {
             Subnet::parse(&settings.address, LOOPBACK_MASK)?
         } else {

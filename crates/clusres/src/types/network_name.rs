@@ -3,6 +3,7 @@
 //! Its addresses are those of the IP Address resources that it depends on; when one of several goes or comes, the name follows (see
 //! [`crate::network::published_name`]).
 
+use resapi::codes::events;
 use resapi::codes::{control, win32};
 use resapi::{Context, Control, Error, Properties, Required, ResourceType, Result, Worker, providers};
 
@@ -112,12 +113,12 @@ impl NetworkName {
             return Err(Error::new(
                 win32::ERROR_DEPENDENCY_NOT_FOUND,
                 format!(
-                    "no usable address for the name (event 1051): none of the IP Address resources that {} depends on is online on node \
+                    "no usable address for the name: none of the IP Address resources that {} depends on is online on node \
                      {}; add a dependency on an IP Address and bring it online",
                     instance.name(),
                     instance.env.node
                 ),
-            ));
+            ).with_event(events::RES_NETNAME_NO_IP_ADDRESS, &[]));
         }
         Ok(provided)
     }

@@ -26,7 +26,7 @@ use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::control::{
     CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
-use resapi::codes::win32;
+use resapi::codes::{events, win32};
 use resapi::{Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value, Worker};
 use wolfden_os::timed_calls::TimedCalls;
 
@@ -116,8 +116,9 @@ impl ResourceType for PhysicalDisk {
         let quorum_device = QuorumDevice::new(
             &instance.env.node,
             &instance.context,
-            "ownership of the disk was unexpectedly lost by this node (event 1038)",
-        );
+            "ownership of the disk was unexpectedly lost by this node",
+        )
+        .with_loss_event(events::RES_DISK_RESERVATION_LOST);
         let volume = Arc::new(Volume::new(&instance));
         Ok(PhysicalDisk { instance, device: Arc::new(quorum_device), calls: TimedCalls::new(), volume })
     }
@@ -139,8 +140,8 @@ impl ResourceType for PhysicalDisk {
             self.device.release_or_warn();
             let failure = Error::from(error);
             let (disk, code) = (disk.display(), failure.code);
-            let message = format!("the volume {disk} cannot be accessed (event 1035: {code}): {}", failure.message);
-            return Err(Error::new(failure.code, message));
+            let message = format!("the volume {disk} cannot be accessed: {}", failure.message);
+            return Err(Error::new(failure.code, message).with_event(events::RES_DISK_MOUNT_FAILED, &[&code]));
         }
         if MaintenanceMode::read(&self.instance.context).is_mounted()
             && let Err(failure) = self.mount(&disk)
@@ -297,8 +298,8 @@ impl PhysicalDisk {
         let find = move || device::disk_folder(&shared_dir, &selector);
         let result = self.instance.storage_path().check().and_then(|()| self.access(find));
         result.map_err(|failure| {
-            let text = format!("the disk of {} was not found (event 1034): {}", self.instance.name(), failure.message);
-            Error::new(failure.code, text)
+            let text = format!("the disk of {} was not found: {}", self.instance.name(), failure.message);
+            Error::new(failure.code, text).with_event(events::RES_DISK_MISSING, &[])
         })
     }
 

@@ -43,6 +43,9 @@ pub struct Candidate {
     pub two_at_once: Score,
     /// The failures of `single` and `sites` that stop it, as in `losing site A`.
     pub fatal: Vec<String>,
+    /// The index in `fatal` of the loss of the site that has both the witness and nodes.
+    #[serde(skip)]
+    witness_site_loss: Option<usize>,
 }
 
 /// The result of [`advise`].
@@ -116,16 +119,20 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
             two_at_once.add(at_once.survived, at_once.cases);
         }
     }
+    let mut witness_site_loss = None;
     for failure in &table.sites {
         sites.add(u32::from(!failure.survivors.is_empty()), 1);
         if failure.survivors.is_empty() {
+            if failure.kind == SiteFailureKind::Lost && shared_site(&layout).is_some_and(|site| *site == failure.site) {
+                witness_site_loss = Some(fatal.len());
+            }
             fatal.push(match failure.kind {
                 SiteFailureKind::Lost => format!("losing site {}", failure.site),
                 SiteFailureKind::CutOff => format!("cutting site {} off", failure.site),
             });
         }
     }
-    Ok(Candidate { layout, is_current, single, sites, two_in_turn, two_at_once, fatal })
+    Ok(Candidate { layout, is_current, single, sites, two_in_turn, two_at_once, fatal, witness_site_loss })
 }
 
 /// Every candidate but the current configuration.
@@ -223,11 +230,13 @@ fn changes(from: &Layout, to: &Layout) -> Vec<String> {
 
 fn warnings(current: &Candidate) -> Vec<String> {
     let layout = &current.layout;
-    let sentence = |fatal: &String| match shared_site(layout).filter(|site| *fatal == format!("losing site {site}")) {
+    let sentence = |(index, fatal): (usize, &String)| match shared_site(layout)
+        .filter(|_| current.witness_site_loss == Some(index))
+    {
         Some(site) => format!("The witness is at site {site}: losing {site} stops the cluster."),
         None => format!("{}{} stops the cluster.", fatal[..1].to_uppercase(), &fatal[1..]),
     };
-    let mut warnings: Vec<String> = current.fatal.iter().map(sentence).collect();
+    let mut warnings: Vec<String> = current.fatal.iter().enumerate().map(sentence).collect();
     if layout.nodes.len() > 1 && !layout.dynamic_quorum && layout.model.has_node_votes() {
         warnings.push(
             "Dynamic quorum is off, so votes are not adjusted after failures. To turn it on, run: cluster \

@@ -8,6 +8,7 @@ use clusreg::VecMap;
 use cluster_api::call::Cause;
 use cluster_api::codes::events;
 use cluster_api::codes::win32::ERROR_NOT_READY;
+use cluster_api::failure_event::FailureEvent;
 use cluster_api::object::Object;
 use cluster_api::reservation::Reservation;
 use cluster_api::{Guid, NodeId, Witness};
@@ -200,6 +201,10 @@ impl Device {
             (Witness::Disk, Some(ERROR_NOT_READY)) => ("the disk was not found", events::RES_DISK_MISSING),
             (Witness::Disk, Some(_)) => return cause,
         };
-        Cause::Explained { message: format!("{problem} (event {event}): {text}"), cause: Box::new(cause) }
+        Cause::Explained {
+            message: format!("{problem}: {text}"),
+            event: Some(FailureEvent::new(event, &[])),
+            cause: Box::new(cause),
+        }
     }
 }

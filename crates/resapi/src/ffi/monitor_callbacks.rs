@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use cluster_api::codes::win32::ERROR_NOT_SUPPORTED;
+use cluster_api::failure_event::FailureEvent;
 use cluster_api::simulation::Report;
 use resapi_sys_mock::abi::{
     CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_STATE, ClusterResourceOfflinePending, ClusterResourceOnlinePending,
@@ -173,7 +174,11 @@ impl Monitor {
             return;
         }
         let Some(log_event) = self.callbacks.log_event else { return };
-        let line: String = line.chars().take(LOG_LINE_MAX_CHARS).collect();
+        // A long message must not push its event out of the line.
+        let (text, event) = FailureEvent::split_line(line);
+        let event = event.map(|event| format!(" {event}")).unwrap_or_default();
+        let room = LOG_LINE_MAX_CHARS.saturating_sub(event.chars().count());
+        let line: String = text.chars().take(room).chain(event.chars()).take(LOG_LINE_MAX_CHARS).collect();
         // The line is an insert, never the format: a % in it stays a %.
         let (format, line) = (wide::to_units("%1"), wide::to_units(&line));
         // SAFETY: the monitor promised signature, threads and lifetime in `install`; the format asks for one string,

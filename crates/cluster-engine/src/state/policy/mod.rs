@@ -18,7 +18,6 @@ mod or_dependencies;
 pub mod placement;
 pub(crate) mod required_library;
 mod required_network;
-mod resource_failure_events;
 mod restart;
 mod return_to_source;
 mod waiting_reasons;

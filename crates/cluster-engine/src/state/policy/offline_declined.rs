@@ -48,7 +48,7 @@ impl ClusterState {
         } else if is_final && !is_wanted_again {
             let cause = Box::new(Cause::PendingTimeout { call: "Offline".to_owned(), limit_ms: limit.to_u32() });
             if let Some(resource) = self.resources.get_mut(&id) {
-                resource.failing = Some(Cause::Explained { message: answer, cause });
+                resource.failing = Some(Cause::Explained { message: answer, event: None, cause });
             }
             return self.issue_call(id, ResourceState::Terminating, effects);
         } else if resource.declined_since.is_none() && !is_wanted_again {

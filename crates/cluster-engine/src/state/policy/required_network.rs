@@ -85,6 +85,7 @@ impl ClusterState {
         effects.log_event::<RES_IPADDR_INVALID_NETWORK_ROLE>(&[&resource.config.name, &closed.name]);
         Some(Cause::Explained {
             message: format!("network '{}' admits no clients; set its Role to 3", closed.name),
+            event: None,
             cause: Box::new(Cause::Reported { code: win32::ERROR_CLUSTER_INVALID_NETWORK }),
         })
     }
@@ -116,6 +117,7 @@ impl ClusterState {
         let message = format!("node '{}' {}", self.node_name(owner), self.missing_network_reason(resource, owner)?);
         Some(Cause::Explained {
             message,
+            event: None,
             cause: Box::new(Cause::Reported { code: win32::ERROR_NETWORK_NOT_AVAILABLE }),
         })
     }

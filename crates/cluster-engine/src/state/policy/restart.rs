@@ -11,10 +11,10 @@ use cluster_api::codes::events::{
     RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE, RCM_RESOURCE_EMBEDDED_FAILURE,
     RCM_RESOURCE_FAILURE, RES_DISK_RESERVATION_LOST, SERVICE_WITNESS_FAILOVER_ATTEMPT,
 };
+use cluster_api::failure_event::FailureEvent;
 use cluster_api::{Guid, Level, NodeId, Refusal};
 
 use super::failover::FailoverResult;
-use super::resource_failure_events;
 use crate::Change;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
@@ -56,14 +56,15 @@ impl ClusterState {
     fn log_resource_failure(&self, id: Guid, group_name: &str, cause: &Cause, effects: &mut Effects) {
         let Some(resource) = self.resources.get(&id) else { return };
         let name = &resource.config.name;
-        let mut error = cause.to_string();
-        if let Some((event, text, parameters)) = resource_failure_events::parse_event(cause, name) {
-            text.trim_end_matches('.').clone_into(&mut error);
-            let notice = effects.log_resource(Level::Error, name, text);
+        let error = cause.to_string();
+        if let Cause::Explained { event: Some(event), .. } = cause
+            && let Some(parameters) = event_parameters(event, name)
+        {
+            let notice = effects.log_resource(Level::Error, name, format!("{error}."));
             // A node logs the loss of the witness disk itself, because it may lose quorum before this failure is committed.
-            let is_logged = event == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
+            let is_logged = event.id == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
             if !is_logged {
-                (notice.event, notice.parameters) = (Some(event), parameters);
+                (notice.event, notice.parameters) = (Some(event.id), parameters);
             }
         }
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
@@ -253,4 +254,14 @@ impl ClusterState {
         let owner = self.groups.get(&group).and_then(|g| self.nodes.get(&g.owner));
         owner.is_some_and(|n| n.state == NodeState::Up)
     }
+}
+
+/// All parameters of an event that a resource has reported. `None` if the event is unknown or has too many.
+fn event_parameters(event: &FailureEvent, resource: &str) -> Option<Vec<String>> {
+    let definition = cluster_api::codes::events::find(event.id)?;
+    let mut parameters = event.parameters.clone();
+    if definition.parameters.first() == Some(&"resource") {
+        parameters.insert(0, resource.to_owned());
+    }
+    definition.accepts_parameter_count(parameters.len()).then_some(parameters)
 }
