@@ -153,7 +153,7 @@ fn lengthen_detection_time(test_dir: &TestDir) {
 }
 
 fn has_three_votes(quorum: &Value) -> bool {
-    quorum["Votes"] == 3 && quorum["Present"] == 3 && quorum["Witness"]["IsCloud"] == true
+    quorum["Votes"] == 3 && quorum["Present"] == 3 && quorum["Witness"]["Kind"] == "Cloud"
 }
 
 /// Kills the witness's host, and waits until the other node has the witness and quorum.

@@ -200,15 +200,15 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
             format!("link {} {} {quality} {option} {value}", quote_name(&site), quote_name(&other))
         }
         (option @ ("delay" | "interval"), [device]) => {
-            let (verb, wanted_kind) =
-                if option == "delay" { ("share", Witness::FileShare) } else { ("disk", Witness::Disk) };
+            let is_disk = option == "interval";
+            let verb = if is_disk { "disk" } else { "share" };
             let span = scenario::parse_duration(value).filter(|span| (1..=MAX_DEVICE_INTERVAL.0).contains(&span.0));
             let span = span
                 .ok_or_else(|| invalid(format!("specify a duration from 1ms to {}s", MAX_DEVICE_INTERVAL.0 / 1_000)))?;
             for step in &mut setup.steps {
                 if let StepKind::Setup(Setup::Device { name, kind, interval, .. }) = &mut step.kind
                     && same(name, device)
-                    && *kind == wanted_kind
+                    && (*kind == Witness::Disk) == is_disk
                 {
                     *interval = Some(span);
                     return Ok(());

@@ -309,6 +309,13 @@ pub enum Witness {
     Disk,
     /// A file share that holds only the tag of the newest copy.
     FileShare,
+    /// A blob in a storage account. It votes as a file share does.
+    Cloud,
+}
+
+impl Witness {
+    /// The built-in resource type of a cloud witness.
+    pub const CLOUD_TYPE: &str = "Cloud Witness";
 }
 
 impl fmt::Display for Witness {
@@ -316,6 +323,7 @@ impl fmt::Display for Witness {
         f.write_str(match self {
             Witness::Disk => "disk witness",
             Witness::FileShare => "file share witness",
+            Witness::Cloud => "cloud witness",
         })
     }
 }

@@ -111,6 +111,14 @@ fn scenarios_end_the_same_with_other_guids() {
     assert!(differences.is_empty(), "{} runs differ:\n{}", differences.len(), differences.join("\n\n"));
 }
 
+#[test]
+fn cloud_witness_is_never_called_a_file_share() {
+    let report =
+        scenario::run("nodes 2\ncloud C\nquorum node and cloud C\nbegin\nkill n1\nwait 30s\ncut witness\nwait 30s\n");
+    let log = report.log.join("\n");
+    assert!(log.contains("The cloud witness votes") && !log.contains("file share"), "{log}");
+}
+
 /// Asserts that a script does not parse, and checks the line and text of the first failure.
 fn assert_parse_error(script: &str, line: usize, parts: &[&str]) {
     assert_parse_error_at(script, line, None, parts);

@@ -82,11 +82,9 @@ pub struct VoterView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct WitnessView {
-    /// `Disk` or `FileShare`.
-    pub kind: String,
-    /// It is a Cloud Witness, which votes as a file share does. Omitted if not.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_cloud: bool,
+    /// `Disk`, `FileShare` or `Cloud`.
+    #[cfg_attr(feature = "schema", schema(value_type = String))]
+    pub kind: Witness,
     /// The quorum resource.
     pub resource: String,
     /// The state of that resource.
@@ -161,13 +159,10 @@ impl QuorumView {
             let weight = v.node_weight == 1 && self.quorum_type != quorum::Model::DiskOnly.name();
             (NodeId(v.id), NodeVote { weight, dynamic: v.dynamic_weight == 1 })
         };
-        let kind = |w: &WitnessView| {
-            if w.kind == witness_kind_name(Witness::Disk) { Witness::Disk } else { Witness::FileShare }
-        };
         let lower = NodeId(self.lower_quorum_priority_node_id);
         let votes = Votes {
             nodes: self.voters.iter().map(vote).collect(),
-            witness: self.witness.as_ref().map(|w| WitnessVote { kind: kind(w), dynamic: w.dynamic_weight == 1 }),
+            witness: self.witness.as_ref().map(|w| WitnessVote { kind: w.kind, dynamic: w.dynamic_weight == 1 }),
             dynamic_quorum: self.dynamic_quorum == 1,
             lower_priority: self.voters.iter().any(|v| NodeId(v.id) == lower).then_some(lower),
         };
@@ -271,8 +266,7 @@ fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState,
         (false, false) => Some("not usable"),
     };
     WitnessView {
-        kind: witness_kind_name(witness.kind).to_owned(),
-        is_cloud: resource.is_some_and(|r| cluster_api::names::same(&r.config.type_name, "Cloud Witness")),
+        kind: witness.kind,
         resource: resource.map(|r| r.config.name.clone()).unwrap_or_default(),
         state: resource.map_or(states::ResourceState::Offline, |r| r.state.into()),
         owner_node: state.quorum_owner().map(|id| lookup::node_name(state, id)),
@@ -283,13 +277,6 @@ fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState,
         healthy,
         why: reason.map(str::to_owned),
         not_reached_by,
-    }
-}
-
-fn witness_kind_name(kind: Witness) -> &'static str {
-    match kind {
-        Witness::Disk => "Disk",
-        Witness::FileShare => "FileShare",
     }
 }
 

@@ -120,16 +120,16 @@ fn check_log_size(model: Option<Model>, size: Option<u32>) -> Result<(), Refusal
 /// Checks that the kind of witness fits the quorum model.
 fn check_witness_kind(model: Option<Model>, kind: Witness, name: &str) -> Result<(), Refusal> {
     let Some(required) = model.and_then(Model::witness) else { return Ok(()) };
-    match (required, kind) {
-        (Witness::Disk, Witness::Disk) | (Witness::FileShare, Witness::FileShare) => Ok(()),
-        (Witness::Disk, Witness::FileShare) => {
+    match (required == Witness::Disk, kind == Witness::Disk) {
+        (true, true) | (false, false) => Ok(()),
+        (true, false) => {
             let text = format!(
                 "'{name}' is not a storage resource (its class is not CLUS_RESCLASS_STORAGE), and this model needs a \
                  disk. Use NodeAndFileShareMajority with it, or another resource."
             );
             Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text).with_fact("Resource", name))
         }
-        (Witness::FileShare, Witness::Disk) => {
+        (false, true) => {
             let text = format!("'{name}' is a disk. Use NodeAndDiskMajority with it, or name a file share witness.");
             Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Resource", name))
         }

@@ -113,8 +113,7 @@ impl Cluster {
 
     #[track_caller]
     fn add_witness(&mut self, kind: Witness) {
-        let created =
-            self.runner.setup(&Setup::Device { name: WITNESS.to_owned(), kind, interval: None, is_cloud: false });
+        let created = self.runner.setup(&Setup::Device { name: WITNESS.to_owned(), kind, interval: None });
         created.unwrap_or_else(|error| self.fail(error));
         self.set_witness(self.resource_id(WITNESS), kind);
     }

@@ -125,7 +125,7 @@
           class:away={!witness.Healthy}
         />
         <text x={WITNESS_POSITION.x} y={WITNESS_POSITION.y} class="small-text">
-          {witness.IsCloud ? 'cloud' : witness.Kind === 'FileShare' ? 'share' : 'disk'}
+          {witness.Kind === 'Cloud' ? 'cloud' : witness.Kind === 'FileShare' ? 'share' : 'disk'}
         </text>
       {/if}
       {#each positions as position (position.name)}

@@ -30,7 +30,7 @@
   const id = $props.id();
   const initial = untrack(() => quorum);
   let kind = $state<keyof typeof KINDS>(
-    initial.Witness?.IsCloud ? 'cloud' : initial.Witness?.Kind === 'FileShare' ? 'share' : 'disk',
+    initial.Witness?.Kind === 'Cloud' ? 'cloud' : initial.Witness?.Kind === 'FileShare' ? 'share' : 'disk',
   );
   let diskName = $state(initial.QuorumResource);
   let isDiskOnly = $state(initial.QuorumType === 'DiskOnly');

@@ -24,7 +24,7 @@
   );
   const tokenLabel = (token: VoteToken) =>
     token.kind === 'witness'
-      ? quorum.Witness?.IsCloud
+      ? quorum.Witness?.Kind === 'Cloud'
         ? 'cloud'
         : quorum.Witness?.Kind === 'FileShare'
           ? 'share'

@@ -55,7 +55,7 @@
         ? `${Present} of ${Votes} ${Votes === 1 ? 'vote' : 'votes'} present, ${Needed} needed`
         : 'No node is responding'}
     >
-      {witness?.IsCloud
+      {witness?.Kind === 'Cloud'
         ? 'Node Majority with a cloud witness'
         : QUORUM_MODELS[quorum.QuorumType as QuorumModel]?.[0]}{#if quorum.FixQuorum === 1}, <b>
           forced on {quorum.ForcedBy}

@@ -28,7 +28,7 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
         let name = NEW_WITNESS.to_owned();
         if let Some(kind) = layout.model.witness() {
             let interval = Some(default_device_interval(kind, timing));
-            runner.setup(&Setup::Device { name: name.clone(), kind, interval, is_cloud: false })?;
+            runner.setup(&Setup::Device { name: name.clone(), kind, interval })?;
         }
         if let Some(site) = layout.witness_site.clone() {
             runner.setup(&Setup::DeviceSite { device: name.clone(), site })?;

@@ -173,5 +173,5 @@ impl Replicas {
 
 /// The witness's voter, if that is a file share.
 fn file_share_voter(cx: &Context) -> Option<VoterId> {
-    cx.state().quorum.witness.as_ref().filter(|witness| witness.kind == Witness::FileShare).map(|w| w.voter)
+    cx.state().quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk).map(|w| w.voter)
 }

@@ -93,9 +93,9 @@ impl Model {
         match (size, witness) {
             (NODE_MAJORITY_SIZE, _) => Some(Model::NodeMajority),
             (HYBRID_SIZE, Witness::Disk) => Some(Model::NodeAndDiskMajority),
-            (HYBRID_SIZE, Witness::FileShare) => Some(Model::NodeAndFileShareMajority),
+            (HYBRID_SIZE, Witness::FileShare | Witness::Cloud) => Some(Model::NodeAndFileShareMajority),
             (LEGACY_SIZE, Witness::Disk) => Some(Model::DiskOnly),
-            (_, Witness::Disk | Witness::FileShare) => None,
+            (_, Witness::Disk | Witness::FileShare | Witness::Cloud) => None,
         }
     }
 }
@@ -212,7 +212,7 @@ impl Votes {
             None => Model::NodeMajority,
             Some(Witness::Disk) if !self.nodes.values().any(|n| n.weight) => Model::DiskOnly,
             Some(Witness::Disk) => Model::NodeAndDiskMajority,
-            Some(Witness::FileShare) => Model::NodeAndFileShareMajority,
+            Some(Witness::FileShare | Witness::Cloud) => Model::NodeAndFileShareMajority,
         }
     }
 

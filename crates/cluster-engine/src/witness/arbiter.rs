@@ -461,7 +461,7 @@ impl Arbiter {
         // A share's own failure has the event that says why it was lost.
         let mut notice = match cx.state().quorum.witness.as_ref().map(|witness| witness.kind) {
             Some(Witness::Disk) => cx.event_notice::<RES_DISK_RESERVATION_LOST>(&[&name]),
-            Some(Witness::FileShare) | None => {
+            Some(Witness::FileShare | Witness::Cloud) | None => {
                 cx.notice(Level::Error, Component::Quorum, format!("Ownership of quorum resource '{name}' was lost."))
             }
         };
@@ -510,7 +510,7 @@ impl Arbiter {
     fn on_arbitration_failed(&mut self, env: &mut Environment<'_>, text: String, reason: Option<&str>) {
         let cx = env.cx;
         let state = cx.state();
-        let mut notice = match state.quorum.witness.as_ref().filter(|witness| witness.kind == Witness::FileShare) {
+        let mut notice = match state.quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk) {
             Some(share) => {
                 let key = format!("Resources\\{}\\Parameters", share.resource);
                 let path = state.hive.sz(&key, "SharePath").or_else(|| state.hive.sz(&key, "EndPointInfo"));

@@ -164,7 +164,7 @@ impl HostedWitness {
     /// Compacts a file share witness's log with an empty snapshot. A disk witness uses the node's snapshots
     /// (`consensus::snapshot`).
     pub(crate) fn compact_file_share_log(&mut self, cx: &Context, out: &mut Outbox) {
-        if self.kind == Witness::FileShare
+        if self.kind != Witness::Disk
             && self.replica.snapshot_due()
             && let Err(error) = self.replica.take_snapshot(self.replica.applied(), Bytes::new())
         {

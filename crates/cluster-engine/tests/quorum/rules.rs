@@ -183,7 +183,7 @@ fn change_path(from: &Votes, to: &Votes, up: &str, witness_healthy: bool) -> Str
         let label = |voter| match voter {
             Voter::Node(id) => id.to_string(),
             Voter::Witness(Witness::Disk) => "W".to_owned(),
-            Voter::Witness(Witness::FileShare) => "S".to_owned(),
+            Voter::Witness(Witness::FileShare | Witness::Cloud) => "S".to_owned(),
         };
         path.push(match change {
             Change::Give(voter) => format!("+{}", label(voter)),

@@ -24,7 +24,7 @@ pub const DISK_TYPE: &str = "Simulated Disk";
 /// Name of the simulated share as a resource type.
 pub const SHARE_TYPE: &str = "Simulated Share";
 /// Name of the Cloud Witness type. Views recognize a cloud witness by it.
-pub const CLOUD_TYPE: &str = "Cloud Witness";
+pub const CLOUD_TYPE: &str = Witness::CLOUD_TYPE;
 /// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted takeovers.
 const MAX_STORES: usize = 4;
 
@@ -44,8 +44,6 @@ pub struct Epoch {
 pub struct Device {
     /// Disk or share.
     pub kind: Witness,
-    /// A Cloud Witness, which differs from a share only in its events.
-    pub is_cloud: bool,
     /// Who has reserved it.
     pub record: Reservation<NodeId>,
     /// The version of `record`, raised with every write: what a compare-and-swap compares.
@@ -77,7 +75,6 @@ impl Device {
     pub fn new(kind: Witness, timing: ArbitrationTiming) -> Device {
         Device {
             kind,
-            is_cloud: false,
             record: Reservation::default(),
             record_serial: 0,
             epoch: None,
@@ -116,7 +113,7 @@ impl Device {
                 ArbitrationTiming::DISK,
                 ArbitrationTiming::REAL_DISK,
             ),
-            Witness::FileShare => (
+            Witness::FileShare | Witness::Cloud => (
                 span_ms("ArbitrationDelayMs", "ArbitrationDelay").map(ArbitrationTiming::share),
                 ArbitrationTiming::SHARE,
                 ArbitrationTiming::REAL_SHARE,
@@ -189,17 +186,16 @@ impl Device {
     /// Adds to a failure the event that the built-in type logs for it. `cause` is that of a failed Online or of a lost device.
     pub(crate) fn explain(&self, cause: Cause, text: &str) -> Cause {
         let (problem, event) = match (self.kind, cause.code()) {
-            (_, Some(ERROR_NOT_READY)) if self.is_cloud => {
+            (Witness::Cloud, Some(ERROR_NOT_READY)) => {
                 ("the cloud witness cannot be reached", events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE)
             }
-            _ if self.is_cloud => return cause,
             (Witness::FileShare, None) => ("the file share witness was lost", events::RES_FSW_ALIVEFAILURE),
             (Witness::FileShare, Some(_)) => {
                 ("the file share witness failed to arbitrate", events::RES_FSW_ARBITRATEFAILURE)
             }
             (Witness::Disk, None) => ("ownership of the disk was lost", events::RES_DISK_RESERVATION_LOST),
             (Witness::Disk, Some(ERROR_NOT_READY)) => ("the disk was not found", events::RES_DISK_MISSING),
-            (Witness::Disk, Some(_)) => return cause,
+            (Witness::Disk, Some(_)) | (Witness::Cloud, _) => return cause,
         };
         Cause::Explained {
             message: format!("{problem}: {text}"),

@@ -109,8 +109,6 @@ pub enum Setup {
         /// For a disk, the owner's defence interval. For a share, how long a non-owner waits. `None`:
         /// [`default_device_interval`].
         interval: Option<Millis>,
-        /// A Cloud Witness, whose kind and rules are those of a share.
-        is_cloud: bool,
     },
 }
 
@@ -168,8 +166,8 @@ pub fn default_device_interval(kind: Witness, timing: Timing) -> Millis {
     match (kind, timing) {
         (Witness::Disk, Timing::Lab) => Millis(ArbitrationTiming::DISK.interval_ms),
         (Witness::Disk, Timing::Real) => Millis(ArbitrationTiming::REAL_DISK.interval_ms),
-        (Witness::FileShare, Timing::Lab) => LAB_SHARE_DELAY,
-        (Witness::FileShare, Timing::Real) => Millis(ArbitrationTiming::REAL_SHARE.min_wait_ms),
+        (Witness::FileShare | Witness::Cloud, Timing::Lab) => LAB_SHARE_DELAY,
+        (Witness::FileShare | Witness::Cloud, Timing::Real) => Millis(ArbitrationTiming::REAL_SHARE.min_wait_ms),
     }
 }
 

@@ -94,7 +94,7 @@ impl Runner for SimRunner {
                 self.create_resource(name, type_name.as_deref(), group, depends, possible, values)
             }
             Setup::CustomWitness(witness) => self.create_custom_witness(witness),
-            Setup::Device { name, kind, interval, is_cloud } => self.create_device(name, *kind, *interval, *is_cloud),
+            Setup::Device { name, kind, interval } => self.create_device(name, *kind, *interval),
         }
     }
 
@@ -472,17 +472,11 @@ impl SimRunner {
     }
 
     /// Creates a quorum device and waits until it is online.
-    fn create_device(
-        &mut self,
-        name: &str,
-        kind: Witness,
-        interval: Option<Millis>,
-        is_cloud: bool,
-    ) -> Result<(), SimError> {
+    fn create_device(&mut self, name: &str, kind: Witness, interval: Option<Millis>) -> Result<(), SimError> {
         let span = interval.unwrap_or(default_device_interval(kind, self.timing));
         let (type_name, timing) = match kind {
             Witness::Disk => (DISK_TYPE, ArbitrationTiming::disk(span.0)),
-            Witness::FileShare if is_cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
+            Witness::Cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
             Witness::FileShare => (SHARE_TYPE, ArbitrationTiming::share(span.0)),
         };
         // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the simulator's own types.
@@ -499,7 +493,7 @@ impl SimRunner {
 
         let id = self.world()?.next_guid();
         let group = self.find_group(DEVICE_GROUP)?;
-        self.world()?.add_device(id, kind, timing).is_cloud = is_cloud;
+        self.world()?.add_device(id, kind, timing);
         let (name, type_name) = (name.to_owned(), type_name.to_owned());
         let create = Operation::CreateResource {
             id,

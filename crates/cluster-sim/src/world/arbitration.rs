@@ -77,7 +77,7 @@ impl World {
     #[must_use]
     pub fn can_reach_device(&self, node: NodeId, resource: Guid) -> bool {
         let is_usable =
-            |device: &Device| !device.is_broken && (device.kind != Witness::FileShare || !self.is_unplugged(node));
+            |device: &Device| !device.is_broken && (device.kind == Witness::Disk || !self.is_unplugged(node));
         !self.storage_cuts.contains(&node)
             && self.sites.path_to_device(&node, &resource).is_some()
             && self.devices.get(&resource).is_some_and(is_usable)

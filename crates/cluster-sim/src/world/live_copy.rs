@@ -17,7 +17,7 @@ use crate::quorum_device::{CLOUD_TYPE, Device};
 
 /// The built-in types that reserve a device before they are online.
 const DEVICE_TYPES: [(&str, Witness); 3] =
-    [("Physical Disk", Witness::Disk), ("File Share Witness", Witness::FileShare), (CLOUD_TYPE, Witness::FileShare)];
+    [("Physical Disk", Witness::Disk), ("File Share Witness", Witness::FileShare), (CLOUD_TYPE, Witness::Cloud)];
 /// The most time between the starts of two members, which would otherwise tick in step.
 const MAX_START_GAP_MS: u64 = 100;
 /// How long the members may take to get their leases.
@@ -159,7 +159,6 @@ impl World {
         let timing = Device::configured_timing(state, resource.id, kind, false);
         let device = self.devices.entry(resource.id).or_insert_with(|| Device::new(kind, timing));
         device.timing = timing;
-        device.is_cloud = names::same(&resource.config.type_name, CLOUD_TYPE);
         Some(device)
     }
 

@@ -49,12 +49,7 @@ fn voters_table(quorum: &QuorumView) -> String {
             (Some(_) | None, _) => "not voting".to_owned(),
         };
         let reason = w.why.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
-        let kind = match (w.kind.as_str(), w.is_cloud) {
-            ("Disk", _) => "disk witness",
-            (_, true) => "cloud witness",
-            (_, false) => "file share witness",
-        };
-        let name = format!("{} ({kind})", w.resource);
+        let name = format!("{} ({})", w.resource, w.kind);
         rows.push([name, String::new(), dynamic.clone(), dynamic, w.state.to_string(), format!("{location}{reason}")]);
     }
     output::table(&["Voter", "NodeWeight", "DynamicWeight", "Vote", "State", ""], rows)

@@ -309,12 +309,9 @@ impl Runner for RealRunner {
                     cluster.create_resource(&directory, name, group, depends, possible, values).await
                 })
             }
-            Setup::Device { name, kind, interval, is_cloud } => {
+            Setup::Device { name, kind, interval } => {
                 let span = interval.unwrap_or(script::default_device_interval(*kind, self.timing));
-                match is_cloud {
-                    true => self.run_step(async |cluster| cluster.create_cloud_witness(name, span).await),
-                    false => self.run_step(async |cluster| cluster.create_device(name, *kind, span).await),
-                }
+                self.run_step(async |cluster| cluster.create_device(name, *kind, span).await)
             }
         }
     }

@@ -107,6 +107,7 @@ impl ScenarioCluster {
                     [("DiskPath", format!("quorum-disk-{number}").into()), ("ArbitrationIntervalMs", interval.into())],
                 )
             }
+            Witness::Cloud => return self.create_cloud_witness(name, span).await,
             Witness::FileShare => {
                 let delay = span.0;
                 (
@@ -157,7 +158,7 @@ impl ScenarioCluster {
         };
         // Not through a node: the lab adds its endpoint and key.
         self.client.lab()?.put_cloud_witness(&body).await.map_err(|error| anyhow!("failed: {error}"))?;
-        self.devices.insert(name.clone(), Witness::FileShare);
+        self.devices.insert(name.clone(), Witness::Cloud);
         self.wait(&Condition::State { name, state: "Online".to_owned(), on: None }, CHANGE_TIMEOUT).await
     }
 

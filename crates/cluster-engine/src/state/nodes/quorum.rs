@@ -242,10 +242,14 @@ impl ClusterState {
             }
             // A size of the quorum log in bytes: the model stays what it is, if it has a witness of this kind.
             None if self.quorum.model.witness() == Some(kind) => self.quorum.model,
-            None if kind == Witness::FileShare => Model::NodeAndFileShareMajority,
+            None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
             None => Model::NodeAndDiskMajority,
         };
         let name = self.check_quorum_resource(id)?;
+        // A library says only whether it is a disk.
+        let is_cloud = cluster_api::names::same(&self.resource(id)?.config.type_name, Witness::CLOUD_TYPE);
+        let kind = if is_cloud && kind == Witness::FileShare { Witness::Cloud } else { kind };
+
         let weights: VecMap<NodeId, bool> = self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
         if let Err(error) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, error.to_string()));

@@ -185,9 +185,14 @@ fn parse_quorum(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminComma
     Ok(AdminCommand::set_quorum(model, witness))
 }
 
-/// Parses the name of a quorum device of this kind.
+/// Parses the name of a quorum device of this kind. A share and a cloud witness are interchangeable.
 fn parse_device_name(tokens: &mut Tokens, symbols: &SymbolTable, kind: Witness) -> Result<String, SyntaxError> {
-    let names = symbols.devices.iter().filter(|(_, k)| *k == kind).map(|(name, _)| name.clone()).collect();
+    let names = symbols
+        .devices
+        .iter()
+        .filter(|(_, k)| (*k == Witness::Disk) == (kind == Witness::Disk))
+        .map(|(name, _)| name.clone())
+        .collect();
     tokens.defined_name(&format!("a {kind}"), &[&names])
 }
 

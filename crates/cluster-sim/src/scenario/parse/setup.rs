@@ -98,10 +98,8 @@ pub(super) fn parse_share(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     parse_device(tokens, symbols, Witness::FileShare, "share", "delay")
 }
 
-const CLOUD_WITNESS: &str = "cloud witness";
-
 pub(super) fn parse_cloud(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
-    parse_device(tokens, symbols, Witness::FileShare, CLOUD_WITNESS, "delay")
+    parse_device(tokens, symbols, Witness::Cloud, "cloud witness", "delay")
 }
 
 /// Parses a quorum device, which is a resource of the Cluster Group.
@@ -119,7 +117,7 @@ fn parse_device(
     }
     symbols.resources.push(name.clone());
     symbols.devices.push((name.clone(), kind));
-    Ok(StepKind::Setup(Setup::Device { name, kind, interval: duration, is_cloud: noun == CLOUD_WITNESS }))
+    Ok(StepKind::Setup(Setup::Device { name, kind, interval: duration }))
 }
 
 /// Parses a name that is not in use: groups, resources and nodes share one namespace.
