@@ -224,7 +224,7 @@ fn invalid_lab_requests_are_refused_with_a_reason() {
         let harness = TestLab::start(options(1, None)).await;
         let check = async |method: reqwest::Method, path: &str, body: Value, status: u16, fragment: &str| {
             let (actual_status, response) = harness.send(method, path, body).await;
-            let message = response["error"]["message"].as_str().unwrap_or_default().to_owned();
+            let message = response["Error"]["Message"].as_str().unwrap_or_default().to_owned();
             assert!(actual_status == status && message.contains(fragment), "{path}: {actual_status} {response}");
         };
         let post = reqwest::Method::POST;

@@ -150,5 +150,5 @@ fn storms_per_cpu_second(scale: Scale) -> Measurement {
 fn storm_speed(_: Scale) -> Measurement {
     let (_, text) = cpu_ms(Command::new(artifacts::cluster()).args(["--json", "sim", "--speed", "--seed", "1"]))?;
     let report: serde_json::Value = serde_json::from_str(&text)?;
-    report["node_seconds_per_cpu_second"].as_f64().with_context(|| format!("no speed in {report}"))
+    report["NodeSecondsPerCpuSecond"].as_f64().with_context(|| format!("no speed in {report}"))
 }

@@ -31,7 +31,7 @@ impl RestResponse {
     /// The Win32 code of a refusal; `None` for any other response.
     #[must_use]
     pub fn code(&self) -> Option<u32> {
-        self.body["error"]["code"].as_u64().and_then(|code| u32::try_from(code).ok())
+        self.body["Error"]["Code"].as_u64().and_then(|code| u32::try_from(code).ok())
     }
 
     /// Whether a change was accepted.

@@ -224,7 +224,7 @@ fn check_exit_codes(shell: &Shell) {
     assert_eq!(shell.json(&["lab", "show"])["Nodes"][0]["Process"], "running", "none is killed if one is refused");
     let outcome = shell.run(&["group", "show", "nobody", "--json"]);
     let refusal: Value = serde_json::from_str(&outcome.stderr).expect("a refusal is JSON as well");
-    assert_eq!(refusal["error"]["code"], ERROR_GROUP_NOT_FOUND, "{refusal}");
+    assert_eq!(refusal["Error"]["Code"], ERROR_GROUP_NOT_FOUND, "{refusal}");
 }
 
 #[test]

@@ -273,10 +273,10 @@ fn run(test_dir: &TestDir, script: &str, options: &[&str]) -> Outcome {
     let report: Value = stdout.lines().find_map(|line| serde_json::from_str(line).ok()).expect("a report");
 
     let text = |value: &Value| value.as_str().expect("text").to_owned();
-    let failure = |failure: &Value| (failure["line"].as_u64().expect("a number") as usize, text(&failure["text"]));
+    let failure = |failure: &Value| (failure["Line"].as_u64().expect("a number") as usize, text(&failure["Text"]));
     Outcome {
-        failures: report["failures"].as_array().expect("a list").iter().map(failure).collect(),
-        log: report["log"].as_array().expect("a list").iter().map(text).collect(),
+        failures: report["Failures"].as_array().expect("a list").iter().map(failure).collect(),
+        log: report["Log"].as_array().expect("a list").iter().map(text).collect(),
     }
 }
 

@@ -115,11 +115,11 @@ fn invalid_requests_are_refused_and_change_nothing() {
         for (method, path, body, status, code) in cases {
             let response = lab.send(method, &format!("/api/v1{path}"), Some(body.clone()), &[]);
             let excerpt: String = body.chars().take(80).collect();
-            let error = &response.body["error"];
+            let error = &response.body["Error"];
             let is_expected = (response.status, response.code()) == (status, Some(code))
-                && error["name"].as_str().is_some_and(|name| name.starts_with("ERROR_"))
-                && error["message"].as_str().is_some_and(|message| message.len() > 15)
-                && error["facts"].is_object();
+                && error["Name"].as_str().is_some_and(|name| name.starts_with("ERROR_"))
+                && error["Message"].as_str().is_some_and(|message| message.len() > 15)
+                && error["Facts"].is_object();
             if !is_expected {
                 failures.push(format!(
                     "{method} {path} {excerpt}: not {status} {code} but {} {}",

@@ -22,6 +22,7 @@ mod group_dependencies;
 mod growing_lab;
 mod history;
 mod invalid_requests;
+mod json_output;
 mod lab_independence;
 mod listeners;
 mod metrics;

@@ -88,7 +88,7 @@ fn assert_passes_in_both_modes(folder: &Path, name: &str) {
     let with_processes = run_for_verdict(&test_dir, &file, true);
     report_metric(&format!("scenario {name} with real processes: {} ms", started_at.elapsed().as_millis()));
     for (code, report) in [in_virtual_time, with_processes] {
-        assert!(code == Some(0) && report["verdict"] == "passed", "{}: {}", report["stage"], report["failures"]);
+        assert!(code == Some(0) && report["Verdict"] == "passed", "{}: {}", report["Stage"], report["Failures"]);
     }
     assert_nothing_left(&test_dir);
 }

@@ -18,11 +18,11 @@ async function expectRefusal(status: number, body: string): Promise<Refusal> {
 describe('Refusal', () => {
   test('carries message, code, name and facts', async () => {
     const body = {
-      error: {
-        code: 5071,
-        name: 'ERROR_NODE_CANT_HOST_RESOURCE',
-        message: 'n3 cannot host it.',
-        facts: { Node: 'n3' },
+      Error: {
+        Code: 5071,
+        Name: 'ERROR_NODE_CANT_HOST_RESOURCE',
+        Message: 'n3 cannot host it.',
+        Facts: { Node: 'n3' },
       },
     };
     const refusal = await expectRefusal(409, JSON.stringify(body));
@@ -38,12 +38,12 @@ describe('Refusal', () => {
   test.each([
     [502, 'Bad gateway', 'HTTP 502', 'Bad gateway'],
     [500, '', 'HTTP 500', 'The service gave no reason.'],
-    [400, '{"error":{}}', 'HTTP 400', '{"error":{}}'],
+    [400, '{"Error":{}}', 'HTTP 400', '{"Error":{}}'],
     [
       400,
-      '{"error":{"code":"five","message":7,"facts":null}}',
+      '{"Error":{"Code":"five","Message":7,"Facts":null}}',
       'HTTP 400',
-      '{"error":{"code":"five","message":7,"facts":null}}',
+      '{"Error":{"Code":"five","Message":7,"Facts":null}}',
     ],
     [404, 'null', 'HTTP 404', 'null'],
   ])('status %i with body %j becomes %s: %s', async (status, body, symbol, message) => {

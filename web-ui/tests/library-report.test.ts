@@ -108,7 +108,7 @@ describe('checkLibrary', () => {
   test('throws with the reason when there is no report', async () => {
     stubResponse(event('failed', 'It was ended after 600 s.'));
     expect((await runCheck())[1]).toBe('It was ended after 600 s.');
-    stubResponse('{"error":{"message":"one library at a time"}}', 409);
+    stubResponse('{"Error":{"Message":"one library at a time"}}', 409);
     expect((await runCheck())[1]).toBe('one library at a time');
     stubResponse(event('progress', 'x'));
     expect((await runCheck())[1]).toMatch(/lab stopped/);

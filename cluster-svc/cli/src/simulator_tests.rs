@@ -110,7 +110,7 @@ fn scenario_exit_code_reflects_the_verdict() {
         (&["run", "@/long"], 2, "can have at most 67108864 bytes"),
         (&["check", "@/good", "@/wrong"], 0, "readable   @/good\nreadable   @/wrong\n"),
         (&["check", "@/nonsense"], 2, "UNREADABLE @/nonsense\n    line 1, column 1: 'jump'"),
-        (&["check", "@/good", "--json"], 0, "\"steps\":7"),
+        (&["check", "@/good", "--json"], 0, "\"Steps\":7"),
         (&["forms"], 0, "until settled | until NAME is STATE"),
     ] {
         let (actual_code, out) = scenario_command(folder.path(), line).expect("the command runs");
@@ -126,9 +126,9 @@ fn results_are_written_as_json_junit_and_html() {
     let (code, out) = scenario_command(folder.path(), &line).expect("the command runs");
     assert_eq!(code, 1);
     let objects: Vec<serde_json::Value> = out.lines().map(|l| serde_json::from_str(l).expect("JSON")).collect();
-    let verdicts: Vec<_> = objects.iter().map(|o| (o["file"].clone(), o["verdict"].clone())).collect();
+    let verdicts: Vec<_> = objects.iter().map(|o| (o["File"].clone(), o["Verdict"].clone())).collect();
     assert_eq!(verdicts, [("@/good".into(), "passed".into()), ("@/wrong".into(), "failed".into())]);
-    assert_eq!(objects[1]["failures"][0]["line"], 3);
+    assert_eq!(objects[1]["Failures"][0]["Line"], 3);
     let text = |name: &str| fs::read_to_string(folder.path().join(name)).expect("it was written");
     assert!(text("x.xml").contains("tests=\"2\" failures=\"1\" errors=\"0\""), "{}", text("x.xml"));
     assert!(text("p.html").matches("<table>").count() == 2);
@@ -228,7 +228,7 @@ fn validate_prints_details_on_request() {
     }
     let json: serde_json::Value = serde_json::from_str(&validate(&["--pairs", "--json"])).expect("JSON");
     // 3 kills, 3 freezes, 3 cables, 3 links, 1 resource, and all pairs.
-    assert_eq!(json["Faults"]["cases"].as_array().map(Vec::len), Some(13 + 78));
+    assert_eq!(json["Faults"]["Cases"].as_array().map(Vec::len), Some(13 + 78));
 }
 
 #[test]
@@ -291,8 +291,8 @@ fn checking_the_history_does_not_change_a_storm() {
 fn random_seed_is_printed_and_seed_overflow_is_refused() {
     let (_, out, _) = sim_command(&["--json"]).expect("the command runs");
     let object: serde_json::Value = serde_json::from_str(&out).expect("JSON");
-    let seed = object["settings"]["seed"].as_u64().expect("a seed");
-    assert_eq!(object["replay"], format!("cluster sim --seed {seed}"));
+    let seed = object["Settings"]["Seed"].as_u64().expect("a seed");
+    assert_eq!(object["Replay"], format!("cluster sim --seed {seed}"));
 
     let error = sim_command(&["--seed", &u64::MAX.to_string(), "--runs", "2"]).expect_err("there is no next seed");
     assert!(error.to_string().contains("there are only 1 seeds"), "{error}");

@@ -159,7 +159,7 @@ impl CheckRun {
         let exit = self.child.wait().await;
         let report = (&mut self.report).await.unwrap_or_default();
         match serde_json::from_str::<Value>(&report) {
-            Ok(report) if report.get("File").or(report.get("sequence")).is_some() => (REPORT, report),
+            Ok(report) if report.get("File").or(report.get("Sequence")).is_some() => (REPORT, report),
             _ => {
                 let status = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
                 let message =

@@ -182,7 +182,7 @@ fn a_node_with_prevent_quorum_only_joins() {
         tokio::time::sleep(3 * DETECTION_TIME).await;
         for node in [&first, &second] {
             let (status, response) = node.send(Method::POST, "/groups", Some(json!({ "Name": "Never" }))).await;
-            assert_eq!((status, &response["error"]["code"]), (503, &json!(ERROR_CLUSTER_NO_QUORUM)), "{response}");
+            assert_eq!((status, &response["Error"]["Code"]), (503, &json!(ERROR_CLUSTER_NO_QUORUM)), "{response}");
         }
         second.kill();
         let second = harness.start("n2", &["--force-quorum"]);

@@ -212,6 +212,7 @@ pub enum SweepError {
 
 /// The status of a simulated cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct ClusterStatus {
     /// Some node holds a lease.
     pub quorum: bool,
@@ -223,6 +224,7 @@ pub struct ClusterStatus {
 
 /// A group and where it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct GroupStatus {
     pub name: String,
     /// The node where any of it actually runs.
@@ -233,6 +235,7 @@ pub struct GroupStatus {
 
 /// One case.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Case {
     /// The faults that were injected, as lines of a scenario.
     pub faults: Vec<String>,
@@ -250,6 +253,7 @@ pub struct Case {
 
 /// The outcome of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Sweep {
     /// The status before any fault.
     pub before: ClusterStatus,

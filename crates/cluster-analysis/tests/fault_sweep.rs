@@ -37,7 +37,7 @@ fn sweep_reports_quorum_and_group_placement() {
     let table = result.table();
     assert!(table.lines().count() == 107 && table.contains("LOST"), "{table}");
     let json = serde_json::to_value(&result).expect("JSON");
-    assert_eq!(json["cases"][0]["faults"][0], "kill n1");
+    assert_eq!(json["Cases"][0]["Faults"][0], "kill n1");
 }
 
 #[test]

@@ -28,14 +28,15 @@ pub enum Treatment {
 
 /// One thing that an import guessed, simulated, renamed or left out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Finding {
-    #[serde(rename = "mark")]
+    #[serde(rename = "Mark")]
     pub treatment: Treatment,
     /// The part concerned, e.g. `resource 'Web IP'`.
-    #[serde(rename = "what")]
+    #[serde(rename = "What")]
     pub subject: String,
     /// What was done, and why.
-    #[serde(rename = "why")]
+    #[serde(rename = "Why")]
     pub reason: String,
     /// For [`Treatment::Simulated`]: the name of the resource type.
     #[serde(skip)]
@@ -44,6 +45,7 @@ pub struct Finding {
 
 /// The findings of an import, in the order in which they were made.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Findings {
     /// The findings, up to a limit.
     pub rows: Vec<Finding>,

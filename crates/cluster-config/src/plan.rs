@@ -48,10 +48,11 @@ pub struct Plan {
 
 /// One object that is not as the document says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Difference {
-    #[serde(rename = "step")]
+    #[serde(rename = "Step")]
     pub action: DiffAction,
-    #[serde(rename = "what")]
+    #[serde(rename = "What")]
     pub subject: Subject,
     /// The individual differences.
     pub details: Vec<String>,

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The body of every refusal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
 pub struct RefusalBody {
     /// Error details.
     pub error: RefusalView,
@@ -17,6 +18,7 @@ pub struct RefusalBody {
 /// A refusal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
 pub struct RefusalView {
     /// The Win32 code that the real service returns.
     pub code: u32,

@@ -126,7 +126,7 @@ fn failed_run_fails_the_study_and_its_merge() {
 fn shard_has_runs_of_every_value() {
     let folder = Folder::new();
     folder.run(&format!("{QUICK_STUDY} --vary SameSubnetThreshold=4,5,6 --runs 3 --shard 2/3 --jsonl rows"));
-    let points: Vec<_> = folder.rows("rows").iter().map(|row| row["point"].clone()).collect();
+    let points: Vec<_> = folder.rows("rows").iter().map(|row| row["Point"].clone()).collect();
     assert_eq!(points, [0, 1, 2]);
 }
 
@@ -145,7 +145,7 @@ fn each_row_has_the_command_that_replays_it() {
         let rows = folder.rows("rows");
         assert_eq!(rows.len(), 4);
         for row in rows {
-            let log = folder.run(&format!("{} --jsonl replayed", row["replay"].as_str().expect("a command")));
+            let log = folder.run(&format!("{} --jsonl replayed", row["Replay"].as_str().expect("a command")));
             assert!(log.contains(logged), "{log}");
             let replayed = &folder.rows("replayed")[0];
             for field in ["parameters", "seed", "duration_ms", "groups", "transitions", "exact_availability", "replay"]
@@ -196,7 +196,7 @@ fn interrupted_study_keeps_its_finished_rows() {
         let status = study.0.wait().expect("a child");
         let merged: serde_json::Value =
             serde_json::from_str(&folder.run_failing("cluster study merge rows --json")).expect("JSON");
-        let runs = merged["runs"].as_u64().expect("a number");
+        let runs = merged["Runs"].as_u64().expect("a number");
         assert!(runs >= 3, "{runs}");
         if signal != Signal::KILL {
             let extent = format!("Incomplete: {runs} of 1000000 runs");

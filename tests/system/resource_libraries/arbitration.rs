@@ -87,7 +87,7 @@ fn timed_lease_keeps_its_device_in_a_split_and_hands_it_over_when_its_owner_dies
     ];
     let output = processes::combined_output(&lab::run_cli(&test_dir, &study));
     let row: Value = serde_json::from_str(&std::fs::read_to_string(&rows).expect(&output)).expect("one row");
-    assert!((15_000..25_000).contains(&row["groups"][0]["outage_ms"].as_u64().expect("a time")), "{row}");
+    assert!((15_000..25_000).contains(&row["Groups"][0]["OutageMs"].as_u64().expect("a time")), "{row}");
 
     lab.request_ok("PUT", "/lab/links", json!({ "From": "n1", "To": "n2", "Cut": true, "BothWays": true }));
     // 5034 is ERROR_QUORUM_OWNER_ALIVE, which n2 can only learn from the device that n1 writes to.

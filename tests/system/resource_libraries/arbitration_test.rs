@@ -79,7 +79,7 @@ fn sound_type_gets_its_times_and_limits() {
     let tenures = |shard: &str| {
         let report: serde_json::Value =
             serde_json::from_str(&test(&["--runs", "9", "--shard", shard, "--json"], &[])).expect("JSON");
-        report["coverage"]["counts"]["tenures"].as_u64().expect("a count")
+        report["Coverage"]["Counts"]["tenures"].as_u64().expect("a count")
     };
     assert_eq!(tenures("1/2") + tenures("2/2"), tenures("1/1"));
     assert_eq!(std::fs::read_dir(dir.path()).expect("readable").count(), 0, "no scenario is written");
@@ -135,9 +135,9 @@ fn custom_witness_can_be_studied_validated_and_forecast() {
     assert_eq!(rows.lines().count(), 4);
     for (row, wait_ms) in rows.lines().zip([7_000, 15_000].into_iter().cycle()) {
         let row: serde_json::Value = serde_json::from_str(row).expect("JSON");
-        let web = row["groups"].as_array().into_iter().flatten().find(|group| group["name"] == "Web").expect("Web");
+        let web = row["Groups"].as_array().into_iter().flatten().find(|group| group["Name"] == "Web").expect("Web");
         // The survivor misses n1, waits for the witness, and waits until n1 is fenced.
-        assert!((wait_ms..wait_ms + 5_000).contains(&web["outage_ms"].as_u64().expect("a time")), "{row}");
+        assert!((wait_ms..wait_ms + 5_000).contains(&web["OutageMs"].as_u64().expect("a time")), "{row}");
     }
     assert!(std::fs::read_to_string(dir.path().join("plot.svg")).expect("a plot").contains("WaitMs of Q"));
     check(dir.path(), &[&study[..], &["Wait of Q=1"]].concat(), 2, &["this type has LeaseMs, WaitMs"]);

@@ -333,7 +333,7 @@ fn without_wine_dlls_fail_and_native_resources_work() {
     // A resource with parameters is refused with the reason.
     let body = json!({ "Name": "Second", "Group": "Mixed", "ResourceType": "Hello", "Parameters": { "Path": r"C:\greeting.txt" } });
     let refused = lab.request("POST", "/resources", body);
-    assert_eq!(refused.body["error"]["code"], ERROR_MOD_NOT_FOUND, "{}", refused.text);
+    assert_eq!(refused.body["Error"]["Code"], ERROR_MOD_NOT_FOUND, "{}", refused.text);
     assert!(refused.text.contains(reason), "{}", refused.text);
     assert_eq!(lab.request("GET", "/resources/Second", Value::Null).status, 404);
     // A Generic Service may be native, so it is created, and reports the missing Wine when brought online.

@@ -148,13 +148,13 @@ export function parseJson(body: string): unknown {
 }
 
 function toRefusal(status: number, json: unknown, body: string): Refusal {
-  const error = (json as { error?: Record<string, unknown> } | null)?.error;
-  const facts = error?.facts;
+  const error = (json as { Error?: Record<string, unknown> } | null)?.Error;
+  const facts = error?.Facts;
   return new Refusal(
     status,
-    typeof error?.code === 'number' ? error.code : null,
-    typeof error?.name === 'string' ? error.name : `HTTP ${status}`,
-    typeof error?.message === 'string' ? error.message : body.slice(0, 300) || 'The service gave no reason.',
+    typeof error?.Code === 'number' ? error.Code : null,
+    typeof error?.Name === 'string' ? error.Name : `HTTP ${status}`,
+    typeof error?.Message === 'string' ? error.Message : body.slice(0, 300) || 'The service gave no reason.',
     typeof facts === 'object' && facts !== null ? (facts as Record<string, unknown>) : {},
   );
 }

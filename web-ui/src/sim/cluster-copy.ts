@@ -19,9 +19,9 @@ export const copyFields = (copy: ClusterCopy) => ({ state: copy.State, condition
 /** Copies the live cluster, also while a simulation is shown. */
 export async function fetchCopy(): Promise<ClusterCopy> {
   const response = await fetch(`${API}/simulations/state`).catch(() => null);
-  const body = parseJson((await response?.text()) ?? '') as (ClusterCopy & { error?: { message?: string } }) | null;
+  const body = parseJson((await response?.text()) ?? '') as (ClusterCopy & { Error?: { Message?: string } }) | null;
   if (response?.ok === true && body !== null) return body;
   throw new Error(
-    `The cluster could not be copied. ${body?.error?.message ?? 'The Cluster service is not responding.'}`,
+    `The cluster could not be copied. ${body?.Error?.Message ?? 'The Cluster service is not responding.'}`,
   );
 }

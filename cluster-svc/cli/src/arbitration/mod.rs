@@ -32,6 +32,7 @@ const RUNS_PER_PROGRESS_LINE: u64 = 10;
 
 /// What the command has found; `--json` prints it.
 #[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
 struct Summary {
     #[serde(flatten)]
     report: TestReport,

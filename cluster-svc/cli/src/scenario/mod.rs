@@ -187,11 +187,11 @@ fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
         if is_json {
             let failures: Vec<_> = failures
                 .iter()
-                .map(|f| serde_json::json!({ "line": f.line, "column": f.column, "text": f.text }))
+                .map(|f| serde_json::json!({ "Line": f.line, "Column": f.column, "Text": f.text }))
                 .collect();
             let verdict = label.to_lowercase();
             let object =
-                serde_json::json!({ "file": name, "verdict": verdict, "steps": step_count, "failures": failures });
+                serde_json::json!({ "File": name, "Verdict": verdict, "Steps": step_count, "Failures": failures });
             write_text(out, &format!("{object}\n"))?;
         } else {
             write_text(out, &format!("{label:<10} {name}\n{}", scenarios::failures(&failures)))?;

@@ -25,7 +25,7 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
         let text = format!("seed {seed} violates no invariant, so there is nothing to shrink");
         write_text(
             out,
-            &if is_json { format!("{}\n", serde_json::json!({ "broken": null })) } else { format!("{text}\n") },
+            &if is_json { format!("{}\n", serde_json::json!({ "Broken": null })) } else { format!("{text}\n") },
         )?;
         return Ok(0);
     };
@@ -34,12 +34,12 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
         true => {
             let violation = shrunk.outcome.violation.as_ref();
             let object = serde_json::json!({
-                "broken": violation.map(|b| serde_json::json!({ "invariant": b.invariant, "what": b.message })),
-                "acts_before": shrunk.original_action_count,
-                "acts": shrunk.actions.len(),
-                "storms": shrunk.runs,
-                "replay": format!("{} --shrink", shrunk.outcome.replay_command()),
-                "scenario": text,
+                "Broken": violation.map(|b| serde_json::json!({ "Invariant": b.invariant, "What": b.message })),
+                "ActsBefore": shrunk.original_action_count,
+                "Acts": shrunk.actions.len(),
+                "Storms": shrunk.runs,
+                "Replay": format!("{} --shrink", shrunk.outcome.replay_command()),
+                "Scenario": text,
             });
             format!("{object}\n")
         }

@@ -26,14 +26,14 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
         true => format!(
             "{}\n",
             serde_json::json!({
-                "seed": seed,
-                "nodes": benchmark::NODES,
-                "writes_per_second": benchmark::WRITES_PER_S,
-                "virtual_seconds": BUSY_SECONDS,
-                "acknowledged": outcome.acknowledged,
-                "steps": outcome.steps,
-                "cpu_seconds": cpu_seconds,
-                "node_seconds_per_cpu_second": rate,
+                "Seed": seed,
+                "Nodes": benchmark::NODES,
+                "WritesPerSecond": benchmark::WRITES_PER_S,
+                "VirtualSeconds": BUSY_SECONDS,
+                "Acknowledged": outcome.acknowledged,
+                "Steps": outcome.steps,
+                "CpuSeconds": cpu_seconds,
+                "NodeSecondsPerCpuSecond": rate,
             })
         ),
         false => format!(

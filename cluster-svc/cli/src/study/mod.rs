@@ -116,7 +116,7 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
         }
         let conclusion = design.conclude(summary, limits)?;
         let mut json = serde_json::to_value(summary)?;
-        json["conclusion"] = serde_json::to_value(&conclusion)?;
+        json["Conclusion"] = serde_json::to_value(&conclusion)?;
         Ok(if is_json { format!("{json}\n") } else { report::study::advice_table(&design, &conclusion) })
     };
     run_shard(study, &command, options, common.json, &describe, out)

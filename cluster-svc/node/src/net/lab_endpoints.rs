@@ -143,6 +143,6 @@ fn parse_body<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
 
 /// An error response in the format of the REST API.
 fn error_response(status: StatusCode, code: u32, name: &str, message: &str) -> Response {
-    let body = serde_json::json!({ "error": { "code": code, "name": name, "message": message, "facts": {} } });
+    let body = serde_json::json!({ "Error": { "Code": code, "Name": name, "Message": message, "Facts": {} } });
     (status, Json(body)).into_response()
 }

@@ -179,8 +179,8 @@ public sealed class Connection
 
     /// An error as the API and `cluster --json` write it; null for other text.
     internal static ClusterCmdletException ParseRefusal(string text, bool isNotFound = false) =>
-        text.StartsWith('{') && JsonNode.Parse(text)["error"] is { } error
-            ? new ClusterCmdletException((int)error["code"], $"{error["message"]} ({error["name"]})", isNotFound) : null;
+        text.StartsWith('{') && JsonNode.Parse(text)["Error"] is { } error
+            ? new ClusterCmdletException((int)error["Code"], $"{error["Message"]} ({error["Name"]})", isNotFound) : null;
 
     HttpResponseMessage Transmit(HttpRequestMessage request)
     {

@@ -71,17 +71,17 @@ pub fn summary(verdicts: &[Verdict]) -> String {
 pub fn json(run: &ScenarioRun) -> String {
     let report = &run.report;
     let failures: Vec<Value> =
-        report.failures.iter().map(|f| json!({ "line": f.line, "column": f.column, "text": f.text })).collect();
+        report.failures.iter().map(|f| json!({ "Line": f.line, "Column": f.column, "Text": f.text })).collect();
     let description = parse(golden::split(&run.text).0).map(|script| script.description).unwrap_or_default();
     let object = json!({
-        "file": run.file,
-        "stage": run.runner.as_str(),
-        "verdict": verdict_name(report.verdict),
-        "updated": run.updated,
-        "description": description,
-        "failures": failures,
-        "difference": report.diff,
-        "log": report.log,
+        "File": run.file,
+        "Stage": run.runner.as_str(),
+        "Verdict": verdict_name(report.verdict),
+        "Updated": run.updated,
+        "Description": description,
+        "Failures": failures,
+        "Difference": report.diff,
+        "Log": report.log,
     });
     format!("{object}\n")
 }

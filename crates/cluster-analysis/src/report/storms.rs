@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use cluster_sim::storm::{Outcome, Settings};
+use heck::ToPascalCase;
 use serde_json::{Value, json};
 
 use crate::history_check;
@@ -42,19 +43,19 @@ pub fn outcome_text(outcome: &Outcome) -> String {
 pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
     let Outcome { settings, violation, acknowledged, steps, digest, settled_after_ms } = outcome;
     let settings: serde_json::Map<String, Value> =
-        settings.to_pairs().into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+        settings.to_pairs().into_iter().map(|(name, value)| (name.to_pascal_case(), value)).collect();
     let mut object = json!({
-        "settings": settings,
-        "verdict": if violation.is_none() { "passed" } else { "failed" },
-        "broken": violation.as_ref().map(|b| json!({ "invariant": b.invariant, "what": b.message })),
-        "replay": replay_command(outcome),
-        "acknowledged": acknowledged,
-        "steps": steps,
-        "digest": format!("{digest:016x}"),
-        "settled_after_ms": settled_after_ms,
+        "Settings": settings,
+        "Verdict": if violation.is_none() { "passed" } else { "failed" },
+        "Broken": violation.as_ref().map(|b| json!({ "Invariant": b.invariant, "What": b.message })),
+        "Replay": replay_command(outcome),
+        "Acknowledged": acknowledged,
+        "Steps": steps,
+        "Digest": format!("{digest:016x}"),
+        "SettledAfterMs": settled_after_ms,
     });
     if let (Some(trace), Some(members)) = (trace, object.as_object_mut()) {
-        members.insert("trace".to_owned(), trace.lines().collect());
+        members.insert("Trace".to_owned(), trace.lines().collect());
     }
     format!("{object}\n")
 }

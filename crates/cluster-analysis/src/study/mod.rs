@@ -123,6 +123,7 @@ enum Experiment {
 
 /// The value of a parameter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Setting {
     pub name: String,
     pub value: String,
@@ -137,6 +138,7 @@ impl Setting {
 
 /// The result of one run. Times are virtual.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Row {
     /// A hash of everything that defines the study, by which its shards are recognized.
     pub study: String,
@@ -171,6 +173,7 @@ pub struct Row {
 
 /// The outage of a group in one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct GroupResult {
     pub name: String,
     pub outage_ms: u64,

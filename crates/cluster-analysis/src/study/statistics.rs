@@ -14,6 +14,7 @@ const SMALL_T: [f64; 4] = [12.706_2, 4.302_7, 3.182_4, 2.776_4];
 /// An estimate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
 pub struct Estimate {
     pub value: f64,
     /// The ends of its 95 % confidence interval; `None` if the runs give none.

@@ -11,6 +11,7 @@ pub(crate) const MINUTES_PER_YEAR: f64 = 365.0 * 24.0 * 60.0;
 
 /// The results of a study, or of the part of it that was run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Summary {
     /// The number of rows.
     pub runs: u64,
@@ -24,6 +25,7 @@ pub struct Summary {
 
 /// The results at one combination of values.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct PointSummary {
     pub parameters: Vec<Setting>,
     pub runs: u64,
@@ -43,6 +45,7 @@ pub struct PointSummary {
 
 /// The outage of one group, over the runs. Times are in seconds.
 #[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct GroupSummary {
     pub name: String,
     pub mean_s: Estimate,

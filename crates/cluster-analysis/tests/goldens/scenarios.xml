@@ -52,7 +52,7 @@ line 11: the log differs from the expected log
     <testcase name="good" classname="scenarios" file="good.scenario">
     </testcase>
     <testcase name="b�d" classname="scenarios" file="b�d.scenario">
-      <error message="line 2, column 1: &apos;jump&apos; is neither a keyword (nodes, windows, timing, group, resource, site, link, disk, share, cloud, witness, begin, at, after, wait, online, offline, restart, move, delete, pause, resume, evict, set, depend, rule, quorum, dynamic, cluster, join, write, fail, fault, kill, freeze, thaw, start, stop, force, prevent, cut, restore, unplug, plug, partition, device, store, heal, zone, arbitrate, release, drift, stall, delay, lose, reject, call, reboot, until, expect) nor a resource (none so far)">line 2, column 1: &apos;jump&apos; is neither a keyword (nodes, windows, timing, group, resource, site, link, disk, share, cloud, witness, begin, at, after, wait, online, offline, restart, move, delete, pause, resume, evict, set, depend, rule, quorum, dynamic, cluster, join, write, fail, fault, kill, freeze, thaw, start, stop, force, prevent, cut, restore, unplug, plug, partition, device, store, heal, zone, arbitrate, release, drift, stall, delay, lose, reject, call, reboot, until, expect) nor a resource (none so far)</error>
+      <error message="line 2, column 1: &apos;jump&apos; is neither a keyword nor a resource; common keywords are kill, cut, drain, move and fail">line 2, column 1: &apos;jump&apos; is neither a keyword nor a resource; common keywords are kill, cut, drain, move and fail</error>
     </testcase>
   </testsuite>
 </testsuites>

@@ -22,6 +22,7 @@ const MAX_NODES_FOR_SPLITS: usize = 12;
 
 /// All sequences of a given number of voter failures, with votes rebalanced after each.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct SequentialFailures {
     pub nodes_lost: u32,
     /// The witness fails too, at any place in the order.
@@ -37,6 +38,7 @@ pub struct SequentialFailures {
 
 /// All sets of a given number of simultaneous voter failures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct SimultaneousFailures {
     pub nodes_lost: u32,
     /// The witness fails with them.
@@ -60,6 +62,7 @@ pub enum Side {
 
 /// A two-way network partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Split {
     /// The side of the first node.
     pub left: VecSet<NodeId>,
@@ -82,6 +85,7 @@ pub enum SiteFailureKind {
 
 /// The failure of a site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct SiteFailure {
     pub site: String,
     pub kind: SiteFailureKind,
@@ -91,6 +95,7 @@ pub struct SiteFailure {
 
 /// What a cluster survives.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct SurvivalTable {
     pub model: Model,
     /// The votes of the whole cluster, before anything fails.

@@ -18,6 +18,7 @@ const MIN_REAL_SCALE_MS: u64 = 500;
 
 /// How an algorithm behaves without faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Calibration {
     /// How long it takes to win a new device.
     pub first_win_ms: u64,

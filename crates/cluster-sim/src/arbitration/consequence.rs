@@ -21,6 +21,7 @@ const ONE_HOST: &str = "one_host";
 
 /// A scenario in which a cluster that trusts Arbitrate breaks its own invariants.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Consequence {
     /// Their names: `one_host` if a group ran twice, others if the nodes' configurations diverged.
     pub broken: Vec<String>,

@@ -16,6 +16,7 @@ const RACE_MS: u64 = 2;
 
 /// A violated invariant, with a minimal schedule that violates it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Finding {
     /// The seed whose schedule was shrunk to this one.
     pub seed: u64,

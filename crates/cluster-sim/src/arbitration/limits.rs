@@ -23,6 +23,7 @@ const TAKEOVER_SAMPLES: u64 = 31;
 
 /// What an algorithm survives. `None`: everything that was tried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Limits {
     /// After a pause of this length the owner still has the device, whenever another node challenges it.
     pub longest_pause_ms: Option<u64>,
@@ -33,6 +34,7 @@ pub struct Limits {
 
 /// The time from an owner's death, at which another node begins to arbitrate, until that node wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Takeover {
     pub median_ms: u64,
     pub max_ms: u64,

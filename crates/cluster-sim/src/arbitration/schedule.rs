@@ -136,6 +136,7 @@ pub enum Invariant {
 
 /// An invariant that was broken.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Violation {
     pub invariant: Invariant,
     pub at_ms: u64,
@@ -147,6 +148,7 @@ pub struct Violation {
 
 /// A call of Arbitrate that has returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Attempt {
     pub node: u32,
     pub began_ms: u64,
@@ -157,6 +159,7 @@ pub struct Attempt {
 
 /// A call to the device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct DeviceCall {
     pub node: u32,
     /// Counts the node's calls, from 1.
@@ -169,6 +172,7 @@ pub struct DeviceCall {
 
 /// Something that a node did, or that happened to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct LogLine {
     pub at_ms: u64,
     pub node: u32,
@@ -183,6 +187,7 @@ pub struct LogLine {
 
 /// What came of a schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Outcome {
     /// The first of each invariant, in the order in which they happened.
     pub violations: Vec<Violation>,

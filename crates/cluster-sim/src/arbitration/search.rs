@@ -62,6 +62,7 @@ pub struct SeedResult {
 
 /// The results of all runs, up to the first violation unless [`Options::keeps_going`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct TestReport {
     pub runs: usize,
     /// How many runs ended with a violation of each invariant, by its name; absent if none did.
@@ -78,6 +79,7 @@ pub struct TestReport {
 
 /// What really happened in some runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Coverage {
     /// The sum of their [`Outcome::counts`].
     pub counts: BTreeMap<&'static str, u64>,

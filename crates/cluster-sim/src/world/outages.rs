@@ -17,6 +17,7 @@ use crate::scenario::CORE_GROUPS;
 
 /// What has been measured since [`World::measure_outages`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct Outages {
     /// The length of the measurement.
     pub duration_ms: u64,
@@ -30,6 +31,7 @@ pub struct Outages {
 
 /// The outages of one group, in virtual time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
 pub struct GroupOutage {
     pub name: String,
     /// It was online when the measurement began.

@@ -306,6 +306,7 @@ pub struct NodeRecords {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default)]
+#[serde(rename_all = "PascalCase")]
 pub struct RecordCursor {
     /// Of the node's service. The cursor of another incarnation stands before all records.
     pub incarnation: u64,

@@ -42,12 +42,12 @@
     TrustArbitrate: parameter('fencing') === 'off',
   });
   const report = $derived(typeTests.report(request));
-  const finding = $derived(report?.finding ?? null);
+  const finding = $derived(report?.Finding ?? null);
   const comparable = $derived(
     typeTests.results.filter(({ request }) => request.Seeds === seeds && !request.TrustArbitrate),
   );
   const columns = $derived(
-    Object.keys(INVARIANTS).filter((name, i) => i < 2 || comparable.some(({ report }) => report.broken[name])),
+    Object.keys(INVARIANTS).filter((name, i) => i < 2 || comparable.some(({ report }) => report.Broken[name])),
   );
   let time = $state<number | null>(null);
 
@@ -99,16 +99,16 @@
       {typeTests.progress ?? typeTests.problem ?? 'The test was stopped.'}
     </PageHeader>
   {:else if finding !== null}
-    {@const { invariant } = finding.violation}
+    {@const { Invariant: invariant } = finding.Violation}
     <PageHeader tone="bad" title="{type} is unsafe: {INVARIANTS[invariant]?.[1] ?? invariant}" {actions}>
       {#if seed === undefined}
-        The violation occurred in <b>{report.broken[invariant]} of {runs(report.runs)}</b>, for example with
-        <a href={withQuery({ seed: finding.seed })}>seed {finding.seed}</a>.
+        The violation occurred in <b>{report.Broken[invariant]} of {runs(report.Runs)}</b>, for example with
+        <a href={withQuery({ seed: finding.Seed })}>seed {finding.Seed}</a>.
       {:else}
         Seed {seed} reproduces the violation. <a href={withQuery({ seed: null })}>Test with {runs(seeds)}</a>.
       {/if}
-      {#if report.consequence !== null}
-        {@const { two_hosts_ms: twiceMs, is_safe_with_epochs: isSafe } = report.consequence}
+      {#if report.Consequence !== null}
+        {@const { TwoHostsMs: twiceMs, IsSafeWithEpochs: isSafe } = report.Consequence}
         Without fencing,
         <b>{twiceMs > 0 ? `a role ran on two nodes for ${formatSpan(twiceMs)}` : 'the cluster split in two'}</b>. With
         fencing, the same cluster {isSafe ? 'stayed safe' : 'was still unsafe'}.
@@ -116,7 +116,7 @@
         The violation caused no damage in the cluster runs without fencing, but the type is still unsafe.
       {:else}
         The cluster fences its witness as an additional safeguard.
-        <a href={withQuery({ fencing: 'off', seed: finding.seed })}>Try without fencing</a>
+        <a href={withQuery({ fencing: 'off', seed: finding.Seed })}>Try without fencing</a>
       {/if}
     </PageHeader>
   {:else if seed !== undefined}
@@ -125,7 +125,7 @@
       <a href={withQuery({ seed: seed + 1 })}>seed {seed + 1}</a>.
     </PageHeader>
   {:else}
-    {@const [takeover, limits] = [report.takeover, report.limits]}
+    {@const [takeover, limits] = [report.Takeover, report.Limits]}
     <PageHeader
       tone={seeds < DEFAULT_SEEDS ? 'warn' : 'good'}
       title="{type}: no violation found in {runs(seeds)}"
@@ -134,18 +134,16 @@
       {seeds < DEFAULT_SEEDS
         ? 'More runs are needed for a reliable result.'
         : 'This result does not prove that the algorithm is safe.'}
-      {#if takeover}When the owner fails, another node takes over after <b>{formatSpan(takeover.median_ms)}</b>.{/if}
+      {#if takeover}When the owner fails, another node takes over after <b>{formatSpan(takeover.MedianMs)}</b>.{/if}
       {#if limits}
         An owner survives
         <b>
-          {limits.longest_pause_ms === null
-            ? 'every pause tested'
-            : `a pause of ${formatSpan(limits.longest_pause_ms)}`}
+          {limits.LongestPauseMs === null ? 'every pause tested' : `a pause of ${formatSpan(limits.LongestPauseMs)}`}
         </b>, and clocks may drift by
         <b>
-          {limits.greatest_drift_ppm === null
+          {limits.GreatestDriftPpm === null
             ? 'the largest amount tested'
-            : `${(limits.greatest_drift_ppm / 10_000).toFixed(1)} %`}
+            : `${(limits.GreatestDriftPpm / 10_000).toFixed(1)} %`}
         </b>.
       {/if}
     </PageHeader>
@@ -184,8 +182,8 @@
     {#if report !== undefined}
       {#key report}
         <SequenceDiagram
-          sequence={report.sequence}
-          title={`Seed ${finding?.seed ?? seed ?? 0}`}
+          sequence={report.Sequence}
+          title={`Seed ${finding?.Seed ?? seed ?? 0}`}
           nodes={NODES}
           origin={0}
           bind:time
@@ -198,19 +196,19 @@
           <header>
             <h2>{finding === null ? 'What happened' : 'Shortest counterexample'}</h2>
             {#if finding !== null}
-              {@const { scenario, violation } = finding}
+              {@const { Scenario: scenario, Violation: violation } = finding}
               <span>every step is required</span>
               <button
                 type="button"
                 class="btn bare compact push-right"
-                onclick={() => saveFile(`${violation.invariant}.scenario`, scenario)}
+                onclick={() => saveFile(`${violation.Invariant}.scenario`, scenario)}
               >
                 <Icon name="import" size={12} />Save as a scenario
               </button>
             {/if}
           </header>
-          <StepList steps={report.sequence.Steps} origin={0} bind:time />
-          {#if report.sequence.Owners.some((span) => span.Nodes.length > 1 && !span.IsViolation)}
+          <StepList steps={report.Sequence.Steps} origin={0} bind:time />
+          {#if report.Sequence.Owners.some((span) => span.Nodes.length > 1 && !span.IsViolation)}
             <p class="panel-note">
               While a node is paused or waiting for a slow call, it cannot report that it has lost the device. The test
               gives the node 20 ms to report the loss after it resumes. If the node still claims the device after that
@@ -251,15 +249,15 @@
                       <small>{Properties.join(' ')}</small>
                     </th>
                     {#each columns as name (name)}
-                      {@const count = result.broken[name] ?? 0}
+                      {@const count = result.Broken[name] ?? 0}
                       <td>
                         <span class="state-label" class:error-text={count > 0}>
                           <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{count > 0 ? runs(count) : 'passed'}
                         </span>
                       </td>
                     {/each}
-                    <td class="right">{result.takeover ? formatSpan(result.takeover.median_ms) : ''}</td>
-                    <td class="right">{result.takeover ? formatSpan(result.takeover.max_ms) : ''}</td>
+                    <td class="right">{result.Takeover ? formatSpan(result.Takeover.MedianMs) : ''}</td>
+                    <td class="right">{result.Takeover ? formatSpan(result.Takeover.MaxMs) : ''}</td>
                   </tr>
                 {/each}
               </tbody>

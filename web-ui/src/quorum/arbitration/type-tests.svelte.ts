@@ -12,19 +12,19 @@ export interface TestRequest {
   TrustArbitrate: boolean;
 }
 export interface Finding {
-  seed: number;
-  violation: { invariant: string };
-  scenario: string;
+  Seed: number;
+  Violation: { Invariant: string };
+  Scenario: string;
 }
 /** What the command prints with `--json`. */
 export interface TestReport {
-  runs: number;
-  broken: Record<string, number | undefined>;
-  finding: Finding | null;
-  takeover: { median_ms: number; max_ms: number } | null;
-  limits: { longest_pause_ms: number | null; greatest_drift_ppm: number | null } | null;
-  consequence: { two_hosts_ms: number; is_safe_with_epochs: boolean } | null;
-  sequence: Sequence;
+  Runs: number;
+  Broken: Record<string, number | undefined>;
+  Finding: Finding | null;
+  Takeover: { MedianMs: number; MaxMs: number } | null;
+  Limits: { LongestPauseMs: number | null; GreatestDriftPpm: number | null } | null;
+  Consequence: { TwoHostsMs: number; IsSafeWithEpochs: boolean } | null;
+  Sequence: Sequence;
 }
 
 const ERROR_BUSY = 170;
@@ -83,6 +83,6 @@ class TypeTests {
 
 /** With `--json`, the command's own errors are JSON too. */
 const failureText = (text: string): string =>
-  (parseJson(text) as { error?: { message?: string } } | null)?.error?.message ?? text;
+  (parseJson(text) as { Error?: { Message?: string } } | null)?.Error?.Message ?? text;
 
 export const typeTests = new TypeTests();

@@ -41,7 +41,7 @@
       <tbody>
         {#each conclusion.Answers as answer, index (index)}
           {@const { Label, Fatal } = design.Placements[answer.Placement] ?? { Label: '', Fatal: [] }}
-          {@const { value, interval } = answer.FalseFailoversPerYear}
+          {@const { Value: value, Interval: interval } = answer.FalseFailoversPerYear}
           {#if showsAll || index < SHOWN_ANSWERS || answer.IsCurrent}
             <tr
               class:selected={index === 0 && run.isComplete && conclusion.IsAdvised}

@@ -70,10 +70,10 @@ fn unauthenticated_request_gets_401_naming_only_the_token_file() {
                 assert_eq!(response.status().as_u16(), 401, "{path} {headers:?}");
                 let body: serde_json::Value = response.json().await.expect("JSON");
                 assert_eq!(
-                    (&body["error"]["code"], &body["error"]["facts"]["TokenFile"]),
+                    (&body["Error"]["Code"], &body["Error"]["Facts"]["TokenFile"]),
                     (&json!(win32::ERROR_ACCESS_DENIED), &json!("/fake/cluster.token"))
                 );
-                let message = body["error"]["message"].as_str().expect("a sentence");
+                let message = body["Error"]["Message"].as_str().expect("a sentence");
                 assert!(
                     message.contains("/fake/cluster.token")
                         && message.contains("cluster token")
@@ -176,7 +176,7 @@ fn cross_site_requests_are_refused_despite_cookie_and_key() {
                 let response = browser.send(method, path, &[credentials[0], credentials[1], foreign]).await;
                 assert_eq!(response.status().as_u16(), 403, "{method} {foreign:?}");
                 let body: serde_json::Value = response.json().await.expect("JSON");
-                assert_eq!(body["error"]["code"], json!(win32::ERROR_ACCESS_DENIED), "{foreign:?}");
+                assert_eq!(body["Error"]["Code"], json!(win32::ERROR_ACCESS_DENIED), "{foreign:?}");
             }
         }
         assert!(before == super::refusals::without_bookkeeping(&fake));

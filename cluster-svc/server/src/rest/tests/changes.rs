@@ -179,7 +179,7 @@ fn request_for_another_node_is_forwarded_only_once() {
         let path = "/resources/Web%20Site/parameters";
         let (status, response) = first.send_json("PATCH", path, parameters.clone()).await;
         assert_eq!(
-            (status, &response["error"]["code"]),
+            (status, &response["Error"]["Code"]),
             (409, &json!(win32::ERROR_CLUSTER_NODE_DOWN)),
             "the API address of n2 is unknown: {response}"
         );
@@ -192,7 +192,7 @@ fn request_for_another_node_is_forwarded_only_once() {
         assert!(response["Note"].as_str().is_some_and(|n| n.contains("5024")), "{response}");
         assert_eq!(second.get(path).await["Port"]["Value"], json!(81));
         let (_, refused) = first.send_json("PATCH", path, json!({ "Port": 65_536 })).await;
-        assert_eq!(refused["error"]["facts"]["Reason"], "no port is that high", "{refused}");
+        assert_eq!(refused["Error"]["Facts"]["Reason"], "no port is that high", "{refused}");
         let control = json!({ "Code": USER_CONTROL, "Input": "AQID" });
         let (status, response) = first.send_json("POST", "/resources/Web%20Site/control", control).await;
         assert_eq!(
@@ -206,7 +206,7 @@ fn request_for_another_node_is_forwarded_only_once() {
         expect_accepted(&second, "POST", "/groups/Web/move?wait=5", json!({ "Node": "n3" })).await;
         let (status, response) = first.send_json("PATCH", path, parameters).await;
         assert_eq!(
-            (status, &response["error"]["code"]),
+            (status, &response["Error"]["Code"]),
             (409, &json!(win32::ERROR_HOST_NODE_NOT_GROUP_OWNER)),
             "{response}"
         );

@@ -11,7 +11,7 @@ fn lost_response_is_reported_as_unknown_outcome() {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;
         let (status, refused) = server.send_json("POST", "/groups", json!({ "Name": "Web" })).await;
-        assert_eq!((status, &refused["error"]["outcome"]), (409, &json!("refused")));
+        assert_eq!((status, &refused["Error"]["Outcome"]), (409, &json!("refused")));
         fake.drop_responses();
         for (method, path, body) in [
             ("POST", "/groups", json!({ "Name": "New" })),
@@ -19,13 +19,13 @@ fn lost_response_is_reported_as_unknown_outcome() {
             ("PUT", "/registry?key=Test", json!({ "Values": [] })),
         ] {
             let (status, unknown) = server.send_json(method, path, body).await;
-            let error = &unknown["error"];
+            let error = &unknown["Error"];
             assert_eq!(
-                (status, &error["outcome"], &error["code"]),
+                (status, &error["Outcome"], &error["Code"]),
                 (504, &json!("unknown"), &json!(win32::ERROR_TIMEOUT)),
                 "{path}"
             );
-            assert!(error["message"].as_str().is_some_and(|text| text.contains("may have taken effect")), "{error}");
+            assert!(error["Message"].as_str().is_some_and(|text| text.contains("may have taken effect")), "{error}");
         }
         let state = fake.state();
         assert!(state.find_group("New").is_some() && state.find_group("Site").is_some(), "the changes took effect");
@@ -42,7 +42,7 @@ fn refused_change_is_not_applied_partially() {
         let properties = json!({ "RetryPeriodOnFailure": 10, "RestartPeriod": 900_000 });
         let patch = json!({ "Name": "Renamed", "Properties": properties });
         let (status, response) = server.send_json("PATCH", "/resources/Web%20IP", patch).await;
-        assert_eq!((status, &response["error"]["outcome"]), (400, &json!("refused")), "{response}");
+        assert_eq!((status, &response["Error"]["Outcome"]), (400, &json!("refused")), "{response}");
         assert!(fake.state().find_resource("Web IP").is_some(), "the resource was not renamed");
         let new_resource =
             json!({ "Name": "New", "Group": "Web", "ResourceType": "IP Address", "Properties": properties });
@@ -73,12 +73,12 @@ fn reads_report_their_freshness() {
             assert_eq!((status, state.as_str()), (200, "stale"), "{path}");
             let separator = if path.contains('?') { '&' } else { '?' };
             let (status, _, refused) = read(&format!("{path}{separator}consistent=true")).await;
-            assert_eq!((status, &refused["error"]["code"]), (503, &json!(win32::ERROR_CLUSTER_NO_QUORUM)), "{path}");
+            assert_eq!((status, &refused["Error"]["Code"]), (503, &json!(win32::ERROR_CLUSTER_NO_QUORUM)), "{path}");
         }
         // A change is refused before names are resolved, since they may be stale too.
         let (status, refused) = server.send_json("POST", "/groups/Nobody/online", Json::Null).await;
         assert_eq!(
-            (status, &refused["error"]["code"], &refused["error"]["outcome"]),
+            (status, &refused["Error"]["Code"], &refused["Error"]["Outcome"]),
             (503, &json!(win32::ERROR_CLUSTER_NO_QUORUM), &json!("refused"))
         );
     });

@@ -171,8 +171,8 @@ fn check_quorum_changes(cases: &[QuorumCase<'_>]) {
                     assert_eq!(actual, (&json!(model), witness, &json!(size)), "{method} {body}");
                 }
                 Err((code, fragment)) => {
-                    assert_eq!(response["error"]["code"], json!(code), "{method} {body}: {response}");
-                    let text = response["error"]["message"].as_str().unwrap_or_default();
+                    assert_eq!(response["Error"]["Code"], json!(code), "{method} {body}: {response}");
+                    let text = response["Error"]["Message"].as_str().unwrap_or_default();
                     assert!(text.contains(fragment), "{method} {body}: {text}");
                     assert_eq!(before, after, "{method} {body} changed something");
                 }
@@ -246,7 +246,7 @@ fn offline_or_depended_on_disk_is_refused_as_witness() {
     run_async(async {
         let fake = FakeBackend::with_storage();
         let server = TestServer::start(&fake).await;
-        let code = async |body: Json| server.send_json("PUT", "/quorum", body).await.1["error"]["code"].clone();
+        let code = async |body: Json| server.send_json("PUT", "/quorum", body).await.1["Error"]["Code"].clone();
         fake.must_apply(Operation::OfflineResource {
             resource: DISK.into(),
             force: false,
@@ -272,7 +272,7 @@ fn witness_check_is_forwarded_to_the_resource_owner() {
         let body = json!({ "QuorumResource": "Disk 1" });
         let (status, response) = first.send_json("PUT", "/quorum", body.clone()).await;
         assert_eq!(
-            (status, &response["error"]["code"]),
+            (status, &response["Error"]["Code"]),
             (409, &json!(win32::ERROR_CLUSTER_NODE_DOWN)),
             "the API address of n2 is unknown: {response}"
         );
@@ -280,7 +280,7 @@ fn witness_check_is_forwarded_to_the_resource_owner() {
         local.set_api_address(NodeId(2), &second.url);
         let (status, response) = first.send_json("PUT", "/quorum", body).await;
         assert_eq!(
-            (status, &response["error"]["code"]),
+            (status, &response["Error"]["Code"]),
             (409, &json!(win32::ERROR_HOST_NODE_NOT_GROUP_OWNER)),
             "{response}"
         );
@@ -294,7 +294,7 @@ fn clear_quarantine_validates_node_and_body() {
         let (status, response) = server.send_json("POST", "/nodes/n2/clear-quarantine", Json::Null).await;
         assert_eq!((status, &response["Node"]["StatusInformation"]), (202, &json!("Normal")), "{response}");
         let (status, response) = server.send_json("POST", "/nodes/nobody/clear-quarantine", Json::Null).await;
-        assert_eq!((status, &response["error"]["code"]), (404, &json!(win32::ERROR_CLUSTER_NODE_NOT_FOUND)));
+        assert_eq!((status, &response["Error"]["Code"]), (404, &json!(win32::ERROR_CLUSTER_NODE_NOT_FOUND)));
         let (status, _) = server.send_json("POST", "/nodes/n2/clear-quarantine", json!({ "Now": true })).await;
         assert_eq!(status, 400);
     });

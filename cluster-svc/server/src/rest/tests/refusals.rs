@@ -34,11 +34,11 @@ fn check_refusals(cases: Vec<Case>) {
             let body_excerpt = body.chars().take(80).collect::<String>();
             let context = format!("{method} {path} {body_excerpt}: {text}");
             let response: Json = serde_json::from_str(&text).unwrap_or_else(|e| panic!("{context}: {e}"));
-            assert_eq!((actual_status, &response["error"]["code"]), (status, &json!(code)), "{context}");
-            let name = response["error"]["name"].as_str().unwrap_or_default();
+            assert_eq!((actual_status, &response["Error"]["Code"]), (status, &json!(code)), "{context}");
+            let name = response["Error"]["Name"].as_str().unwrap_or_default();
             assert!(name.starts_with("ERROR_") && !name.ends_with(char::is_numeric), "{context}");
-            assert!(response["error"]["message"].as_str().is_some_and(|m| m.len() > 20), "{context}");
-            assert!(response["error"]["facts"].is_object(), "{context}");
+            assert!(response["Error"]["Message"].as_str().is_some_and(|m| m.len() > 20), "{context}");
+            assert!(response["Error"]["Facts"].is_object(), "{context}");
             assert!(before == without_bookkeeping(&fake), "{context} changed something");
         }
     });
@@ -292,7 +292,7 @@ fn resource_is_deleted_if_its_parameters_are_refused() {
             "Name": "New", "Group": "Web", "ResourceType": "Generic Application", "Parameters": { "Port": 70000 }
         });
         let (status, response) = server.send_json("POST", "/resources", body).await;
-        assert_eq!((status, &response["error"]["code"]), (400, &json!(ERROR_INVALID_PARAMETER)), "{response}");
+        assert_eq!((status, &response["Error"]["Code"]), (400, &json!(ERROR_INVALID_PARAMETER)), "{response}");
         assert_eq!(without_bookkeeping(&fake).resources, before.resources);
     });
 }
@@ -393,8 +393,8 @@ fn without_quorum_changes_are_refused_and_reads_are_marked_stale() {
         fake.set_quorate(false);
         let server = TestServer::start(&fake).await;
         let (status, response) = server.send_json("POST", "/groups/Web/online", Json::Null).await;
-        assert_eq!((status, &response["error"]["code"]), (503, &json!(ERROR_CLUSTER_NO_QUORUM)));
-        assert_eq!(response["error"]["name"], json!("ERROR_CLUSTER_NO_QUORUM"));
+        assert_eq!((status, &response["Error"]["Code"]), (503, &json!(ERROR_CLUSTER_NO_QUORUM)));
+        assert_eq!(response["Error"]["Name"], json!("ERROR_CLUSTER_NO_QUORUM"));
         let cluster = server.get("/cluster").await;
         assert_eq!((&cluster["Stale"], &cluster["Quorate"]), (&json!(true), &json!(false)));
         assert_eq!(server.get("/groups").await.as_array().map(Vec::len), Some(3));
