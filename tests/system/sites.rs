@@ -98,5 +98,31 @@ fn lab_has_sites_and_its_cluster_is_advised_and_validated() {
     check("validate", 1, "Failed: n3 is Down");
     check(start, 0, "");
     wait_for_n3("Up");
+
+    // These changes bypass the lab, and the next command must already see them.
+    let set_domain = |node: &str, domain: &str| {
+        majority.request_ok("PATCH", &format!("/nodes/{node}"), json!({ "Properties": { "FaultDomainId": domain } }));
+    };
+    check("lab link A B", 0, "");
+    set_domain("n3", "East/Rack 1");
+    check("lab restore site east", 0, "restore site East");
+    check("lab site East n3", 0, "");
+    check("node properties n3 FaultDomainId", 0, "East/Rack 1");
+    set_domain("n2", "");
+    check("lab show", 0, "Site A: n1.\nSite C: the witness.\nSite East: n3.");
     lab.shutdown();
+    check_sites_after_restart(&test_dir);
+}
+
+/// A restarted lab knows the configured sites, even once all its nodes are down.
+fn check_sites_after_restart(test_dir: &TestDir) {
+    let lab = Lab::up(test_dir, 3);
+    for fault in [["kill", "site", "A"], ["kill", "n2", "n3"], ["start", "site", "East"]] {
+        let output = lab::run_cli(test_dir, &[["--cluster", lab.url(), "lab"], fault].concat());
+        assert!(output.status.success(), "{fault:?}: {}", combined_output(&output));
+    }
+    for (node, process) in [("n1", "stopped"), ("n2", "stopped"), ("n3", "running")] {
+        assert_eq!(lab.lab_node_status(node)["Process"], process, "{node}");
+    }
+    lab.cut_power();
 }

@@ -8,14 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_api::codes::win32;
-use cluster_api::rpc::Kind;
 use cluster_api::{Level, Refusal, names};
 use cluster_engine::ProcessState;
-use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
 use cluster_node::store::identity;
 use cluster_view::history::{Fact, Process};
 use cluster_view::lab::NewNode;
-use cluster_view::request::ObjectPatch;
 
 use super::lab_dir::has_node;
 use super::lab_state::LabState;
@@ -32,12 +29,16 @@ const MEMBERS_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the end of the lab, or a start of its nodes, is held up to learn of evictions.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Looks for evictions, unless that was done at this index of the log or is being done.
+/// Looks for evictions and changed sites, unless that was done at this index of the log or is being done.
 pub(super) async fn follow(lab: Arc<LabState>, NewestNode { api, applied }: NewestNode) {
     let Ok(_guard) = lab.membership_change.try_lock() else { return };
     let is_compared = lab.state().compared_index == applied;
     if !is_compared && lab.find_evictions(&api).await {
         lab.state().compared_index = applied;
+    }
+    let are_sites_current = lab.state().sites.version().is_some_and(|version| version.applied == applied);
+    if !are_sites_current {
+        lab.read_sites_from(&api).await;
     }
 }
 
@@ -116,15 +117,7 @@ impl LabState {
         }
         self.end_processes(name).await;
         self.clear_faults(name)?;
-        self.join(name).await?;
-        // The cluster has forgotten where it stands.
-        let site = self.state().sites.site_of_node(name).map(str::to_owned);
-        let Some(site) = site else { return Ok(()) };
-        let patch = ObjectPatch { name: None, properties: Some([(FAULT_DOMAIN_ID.to_owned(), site.into())].into()) };
-        if let Err(error) = self.rest.patch_object(Kind::Node, name, &patch).await {
-            self.emit_warning(format!("could not set the site of {name}: {error}"), Some(name));
-        }
-        Ok(())
+        self.join(name).await
     }
 
     /// Starts the service of a node that is no member, with an empty store.
@@ -201,7 +194,6 @@ impl LabState {
             std::fs::remove_dir_all(folder).map_err(|error| self.write_refusal(&error))?;
         }
         self.state().members.remove(name);
-        self.state().sites.remove_node(&name.to_owned());
         self.save_nodes();
         self.notify_watchers();
         Ok(())

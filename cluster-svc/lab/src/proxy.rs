@@ -217,6 +217,8 @@ pub(super) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) 
 /// `POST /cluster/stop` and `POST /nodes/{node}/stop`. Only the lab can wait until the services have exited, and can be
 /// started again.
 pub(super) async fn stop(State(lab): State<Arc<LabState>>, wait: Wait, mut request: Request) -> Response {
+    // Afterwards, there may be no node left to ask.
+    lab.refresh_sites().await;
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     if let Ok(without_query) = request.uri().path().parse() {
         *request.uri_mut() = without_query;
@@ -307,6 +309,7 @@ pub(super) async fn simulation_state(state: State<Arc<LabState>>, mut request: R
         return ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
     };
     parts.headers.remove(header::CONTENT_LENGTH);
+    lab.refresh_sites().await;
     let estimated_bytes = 3 * bytes.len();
     let add_lab = move || {
         let Ok(mut copy) = serde_json::from_slice::<SimulationState>(&bytes) else { return bytes.to_vec() };

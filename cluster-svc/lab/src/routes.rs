@@ -143,6 +143,7 @@ impl Wait {
 }
 
 async fn get_lab(State(lab): State<Arc<LabState>>) -> Json<LabView> {
+    lab.refresh_sites().await;
     Json(lab.view())
 }
 

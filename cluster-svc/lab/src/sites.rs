@@ -1,7 +1,8 @@
 //! The sites of a lab: where its nodes and its storage stand, the distance between them, and the faults of a whole site.
 //!
 //! A node has one path to all disks and shares, so they all stand at one site. Each node delays and drops the messages
-//! that it receives, and delays its accesses to storage. Like cut links, sites last until the lab ends.
+//! that it receives, and delays its accesses to storage. The nodes' sites are read from the cluster configuration.
+//! The storage's site and the links last until the lab stops.
 
 use std::sync::Arc;
 
@@ -12,7 +13,9 @@ use cluster_api::codes::win32;
 use cluster_api::rpc::Kind;
 use cluster_api::{Refusal, names};
 use cluster_engine::Topology;
+use cluster_engine::state::parse_fault_domain;
 use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
+use cluster_node::net::lab_endpoints::{ConfiguredSites, SITES_PATH};
 use cluster_server::rest::error::ApiError;
 use cluster_server::rest::parse_json_body;
 use cluster_view::lab::{SiteAction, SiteLinkView, SiteView};
@@ -55,7 +58,38 @@ pub(super) fn views(sites: &Sites) -> (Vec<SiteView>, Vec<SiteLinkView>) {
 }
 
 impl LabState {
+    /// Reads the configured sites from every running node. The node that acknowledged a change has applied it, so this
+    /// finds the change without needing quorum.
+    pub(super) async fn refresh_sites(&self) {
+        let apis = self.ranked_apis();
+        join_all(apis.iter().map(|api| self.read_sites_from(api))).await;
+    }
+
+    /// Reads the configured sites from one node. If the node does not respond or is behind, the known sites remain.
+    pub(super) async fn read_sites_from(&self, api: &str) {
+        let Some(json) = self.get_json(api, SITES_PATH).await else { return };
+        let Ok(configured) = serde_json::from_value::<ConfiguredSites>(json) else { return };
+        let nodes: Vec<(String, &str)> =
+            configured.nodes.iter().map(|(node, site)| (self.resolve_name(node), site.as_str())).collect();
+        let has_moved = self.state().sites.follow(configured.version, nodes);
+        if !has_moved {
+            return;
+        }
+
+        if let Err(refusal) = self.write_storage_links() {
+            self.emit_warning(refusal.message, None);
+        }
+        self.record_cuts();
+        self.notify_watchers();
+        let has_site_links = self.state().sites.links().next().is_some();
+        if has_site_links {
+            self.state().members.values_mut().for_each(|member| member.has_current_links = false);
+            self.push_links().await;
+        }
+    }
+
     async fn change_site(self: &Arc<LabState>, site: &str, action: SiteAction) -> Result<(), Refusal> {
+        self.refresh_sites().await;
         match action {
             SiteAction::Place { nodes, witness } => self.place_at_site(site, &nodes, witness).await,
             SiteAction::Link { to, quality } => {
@@ -85,9 +119,9 @@ impl LabState {
 
     async fn place_at_site(&self, site: &str, nodes: &[String], witness: bool) -> Result<(), Refusal> {
         let invalid = |text: String| Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Site", site));
-        if site.is_empty() || site.trim() != site || site.contains('/') {
+        if parse_fault_domain(site) != [site] {
             return invalid(format!(
-                "'{site}' is not a valid site name; do not use slashes or leading or trailing spaces"
+                "'{site}' is not a valid site name; do not use a GUID, slashes, or leading or trailing spaces"
             ));
         }
         let site = match self.require_site(site).ok() {
@@ -102,7 +136,12 @@ impl LabState {
             found.ok_or_else(|| Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name))
         };
         let mut placed: Vec<String> = nodes.iter().map(resolve).collect::<Result<_, _>>()?;
+        let present = self.state().sites.nodes_at(&site);
         for node in &placed {
+            // A node that is already there keeps its rack.
+            if present.contains(node) {
+                continue;
+            }
             let properties = [(FAULT_DOMAIN_ID.to_owned(), site.as_str().into())].into_iter().collect();
             let patch = ObjectPatch { name: None, properties: Some(properties) };
             self.rest.patch_object(Kind::Node, node, &patch).await.map_err(|error| {
@@ -110,7 +149,8 @@ impl LabState {
                 Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("Node", node)
             })?;
         }
-        self.state().sites.place_nodes(&site, placed.iter().cloned());
+        self.state().sites.add_site(&site);
+        self.refresh_sites().await;
         if witness {
             self.state().sites.place_device(&site, ());
             placed.push("the witness".to_owned());

@@ -55,5 +55,5 @@ pub use membership::grace_period::{DeviceRecord, DeviceRecords, GraceHeartbeat, 
 pub use membership::network_links::SilentLink;
 pub use network_layout::{LayoutError, NetworkLayout};
 pub use notice::{ArbitrationStep, Change, Component, Notice, NoticePosition, ProcessState, Subject};
-pub use topology::Topology;
+pub use topology::{StateVersion, Topology};
 pub use witness::reach::{Reach, ReachReport, ReachReports};

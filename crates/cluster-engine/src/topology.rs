@@ -1,17 +1,24 @@
 //! Where the machines and quorum devices of a lab or a simulation stand, and the links between those sites.
 //!
-//! This is the physical world, of which an engine knows nothing: it knows only the `FaultDomainId` that an administrator
-//! has given each node. What is at no site is reached from everywhere, without delay.
+//! A node's site is cluster configuration, its `FaultDomainId`. [`Topology::follow`] keeps a copy, which remains available
+//! while no node runs. The engine knows nothing of the rest. What is at no site is reached from everywhere, without delay.
 
 use clusreg::{VecMap, VecSet};
 use cluster_api::link::LinkQuality;
+use cluster_api::names;
+use serde::{Deserialize, Serialize};
 
-/// Sites by name, with nodes of type `N` and devices of type `D`. Names are compared exactly.
+use crate::Lineage;
+use crate::state::ClusterState;
+
+/// Sites by name, with nodes of type `N` and devices of type `D`. Site names are case-insensitive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology<N, D> {
     /// In the order in which they were first named.
     sites: Vec<String>,
     nodes: VecMap<N, usize>,
+    /// The state from which `nodes` was copied.
+    version: Option<StateVersion>,
     devices: VecMap<D, usize>,
     /// By pair of sites, the lower index first.
     qualities: VecMap<(usize, usize), LinkQuality>,
@@ -20,11 +27,27 @@ pub struct Topology<N, D> {
     down: VecSet<usize>,
 }
 
+/// Orders a cluster's states from old to new. A forced quorum supersedes even a longer log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct StateVersion {
+    pub lineage: Lineage,
+    pub applied: u64,
+}
+
+impl StateVersion {
+    #[must_use]
+    pub fn of(state: &ClusterState) -> StateVersion {
+        StateVersion { lineage: state.quorum.lineage, applied: state.applied }
+    }
+}
+
 impl<N, D> Default for Topology<N, D> {
     fn default() -> Topology<N, D> {
         Topology {
             sites: Vec::new(),
             nodes: VecMap::default(),
+            version: None,
             devices: VecMap::default(),
             qualities: VecMap::default(),
             cuts: VecSet::default(),
@@ -41,15 +64,46 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         &self.sites
     }
 
-    /// Creates a site unless it exists, and moves these nodes there.
+    /// The name of a site as it was first written.
+    #[must_use]
+    pub fn find_site(&self, name: &str) -> Option<&str> {
+        self.index_of(name).map(|site| self.sites[site].as_str())
+    }
+
+    /// Creates a site unless it exists.
+    pub fn add_site(&mut self, site: &str) {
+        self.add(site);
+    }
+
+    /// Moves nodes to a site, in a topology that only holds the names for a parser and follows no cluster.
     pub fn place_nodes(&mut self, site: &str, nodes: impl IntoIterator<Item = N>) {
         let site = self.add(site);
         self.nodes.extend(nodes.into_iter().map(|node| (node, site)));
     }
 
-    /// Takes a node away from its site.
-    pub fn remove_node(&mut self, node: &N) {
-        self.nodes.retain(|placed, _| placed != node);
+    /// Copies the sites of all nodes from a cluster's state, unless a newer state is known. Returns whether a node moved.
+    pub fn follow<'a>(&mut self, version: StateVersion, configured: impl IntoIterator<Item = (N, &'a str)>) -> bool {
+        if Some(version) <= self.version {
+            return false;
+        }
+        self.version = Some(version);
+        let nodes: VecMap<N, usize> = configured.into_iter().map(|(node, site)| (node, self.add(site))).collect();
+        if nodes == self.nodes {
+            return false;
+        }
+
+        let former_sites: VecSet<usize> = std::mem::replace(&mut self.nodes, nodes).into_values().collect();
+        // From the last to the first, because a removal shifts the later indexes.
+        for site in former_sites.iter().rev() {
+            self.remove_if_unused(*site);
+        }
+        true
+    }
+
+    /// The newest state that [`Topology::follow`] has seen.
+    #[must_use]
+    pub fn version(&self) -> Option<StateVersion> {
+        self.version
     }
 
     /// Moves a device to a site.
@@ -71,7 +125,8 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
     /// The nodes at a site, in order.
     #[must_use]
     pub fn nodes_at(&self, site: &str) -> Vec<N> {
-        self.nodes.iter().filter(|(_, at)| self.sites[**at] == site).map(|(node, _)| node.clone()).collect()
+        let site = self.index_of(site);
+        self.nodes.iter().filter(|(_, at)| Some(**at) == site).map(|(node, _)| node.clone()).collect()
     }
 
     /// Sets the link between two sites, or within one if both are the same.
@@ -144,11 +199,33 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
 
     #[must_use]
     pub fn is_down(&self, site: &str) -> bool {
-        self.down.iter().any(|at| self.sites[*at] == site)
+        self.down.iter().any(|at| names::same(&self.sites[*at], site))
+    }
+
+    /// Removes a site that has no node, device, link or fault.
+    fn remove_if_unused(&mut self, site: usize) {
+        let is_occupied = self.nodes.values().chain(self.devices.values()).any(|at| *at == site);
+        let is_linked = self.qualities.keys().chain(self.cuts.iter()).any(|(a, b)| *a == site || *b == site);
+        if is_occupied || is_linked || self.down.contains(&site) {
+            return;
+        }
+
+        self.sites.remove(site);
+        let shift = |at: usize| if at > site { at - 1 } else { at };
+        for at in self.nodes.values_mut().chain(self.devices.values_mut()) {
+            *at = shift(*at);
+        }
+        self.qualities = self.qualities.iter().map(|((a, b), quality)| ((shift(*a), shift(*b)), *quality)).collect();
+        self.cuts = self.cuts.iter().map(|(a, b)| (shift(*a), shift(*b))).collect();
+        self.down = self.down.iter().map(|at| shift(*at)).collect();
+    }
+
+    fn index_of(&self, site: &str) -> Option<usize> {
+        self.sites.iter().position(|known| names::same(known, site))
     }
 
     fn add(&mut self, site: &str) -> usize {
-        self.sites.iter().position(|known| known == site).unwrap_or_else(|| {
+        self.index_of(site).unwrap_or_else(|| {
             self.sites.push(site.to_owned());
             self.sites.len() - 1
         })

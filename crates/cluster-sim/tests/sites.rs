@@ -56,6 +56,47 @@ fn sites_without_distance_change_no_log() {
     assert_eq!(run(&format!("{THREE_NODES}link A B\n{steps}")).log, run(&format!("{by_property}{steps}")).log);
 }
 
+#[test]
+fn faults_follow_the_configured_sites() {
+    for (steps, expected) in [
+        ("set FaultDomainId East of n1\nbegin\nkill site East", "n2 n3"),
+        ("begin\ncluster node properties n2 'faultdomainid=East/Rack 1'\ncluster lab kill site east", "n1 n3"),
+        ("site A n1 n2\nbegin\nset FaultDomainId B of n2\nkill site A", "n2 n3"),
+        ("site A n1 n2\nbegin\ncluster node properties n1 FaultDomainId=\nkill site A", "n1 n3"),
+        ("site A n1\nsite B n2\nbegin\nset FaultDomainId b/R1 of n1\nkill site B", "n3"),
+        ("begin\nset FaultDomainId A of n3\nkill n1 n2 n3\nstart site A", "n3"),
+        // The only running node has missed the change.
+        (
+            "site A n3\nbegin\nkill n3\nuntil n3 is Down\nuntil settled\nset FaultDomainId A of n2\nkill n1 n2\nstart n3\nafter 1s\n\
+          kill n3\nstart site A",
+            "n2 n3",
+        ),
+    ] {
+        let mut runner = SimRunner::default();
+        let script = scenario::parse(&format!("nodes 3\n{steps}\n")).expect("it parses");
+        assert_eq!(scenario::run_script(&script, &mut runner), [], "{steps}");
+        let machines = runner.world_ref().expect("a cluster").machines.values();
+        let running: Vec<&str> =
+            machines.filter(|machine| machine.engine.is_some()).map(|machine| machine.name.as_str()).collect();
+        assert_eq!(running.join(" "), expected, "{steps}");
+    }
+}
+
+#[test]
+fn site_disappears_with_its_last_node_unless_it_is_still_used() {
+    let steps = "begin\nset FaultDomainId B of n1\nkill site A\n";
+    let report = scenario::run(&format!("{THREE_NODES}{steps}"));
+    assert!(report.failures[0].text.contains("there is no site 'A'"), "{}", report.failures[0]);
+    run(&format!("{THREE_NODES}share W at site A\n{steps}"));
+    run(&format!("{THREE_NODES}link A B latency 1ms\n{steps}"));
+}
+
+#[test]
+fn node_that_changes_its_site_gets_the_latency_of_the_new_site() {
+    let times_ms = write_times_ms("\nsite C\nlink B C latency 100ms\nset FaultDomainId C of n1");
+    assert!(times_ms.iter().all(|ms| *ms >= 200), "{times_ms:?}");
+}
+
 /// A takeover reads the reservation, writes it, raises the epoch and copies the store: four round trips at least.
 #[test]
 fn distant_witness_is_won_later() {

@@ -1,5 +1,5 @@
-//! The lab's endpoints on a node, which cut and restore its links, cables and storage path. They are behind the REST API's
-//! guard and exist only on nodes in a lab.
+//! The lab's endpoints on a node, which cut and restore its links, cables and storage path, and report the configured sites.
+//! They are behind the REST API's guard and exist only on nodes in a lab.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -7,13 +7,14 @@ use std::net::IpAddr;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
+use axum::routing::{get, post};
 use axum::{Json, Router};
 use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
 use cluster_api::NodeId;
 use cluster_api::codes::win32;
 use cluster_api::link::LinkQuality;
+use cluster_engine::StateVersion;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +28,8 @@ pub const CABLES_PATH: &str = "/api/v1/lab/unplugged";
 pub const ADDRESSES_PATH: &str = "/api/v1/lab/addresses";
 /// The path by which a node's access to shared storage is cut and restored.
 pub const STORAGE_PATH: &str = "/api/v1/lab/storage";
+/// The path that returns [`ConfiguredSites`].
+pub const SITES_PATH: &str = "/api/v1/lab/configured-sites";
 /// The longest body that is read, in bytes.
 const MAX_BODY_BYTES: usize = 4096;
 
@@ -56,6 +59,15 @@ pub struct StorageCutRequest {
     pub cut: bool,
 }
 
+/// The sites in a node's local copy of the cluster configuration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct ConfiguredSites {
+    pub version: StateVersion,
+    /// The name and the site of each node that has a site.
+    pub nodes: Vec<(String, String)>,
+}
+
 /// The addresses of the node whose cables are pulled.
 pub type Unplugged = BTreeSet<IpAddr>;
 
@@ -75,6 +87,7 @@ pub fn routes(handle: NodeHandle, storage: StoragePath) -> Router {
         .route(CABLES_PATH, post(set_unplugged))
         .route(ADDRESSES_PATH, post(add_addresses))
         .route(STORAGE_PATH, post(cut_storage))
+        .route(SITES_PATH, get(configured_sites))
         .layer(axum::extract::DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(LabEndpointState { handle, storage })
 }
@@ -131,6 +144,16 @@ async fn cut_storage(State(state): State<LabEndpointState>, body: axum::body::By
             error_response(StatusCode::INTERNAL_SERVER_ERROR, win32::ERROR_ACCESS_DENIED, "ERROR_ACCESS_DENIED", &text)
         }
     }
+}
+
+async fn configured_sites(State(state): State<LabEndpointState>) -> Result<Json<ConfiguredSites>, StatusCode> {
+    let cluster = state.handle.state().await.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
+    let nodes = cluster
+        .nodes
+        .values()
+        .filter_map(|node| Some((node.config.name.clone(), cluster.site(node.id)?.to_owned())))
+        .collect();
+    Ok(Json(ConfiguredSites { version: StateVersion::of(&cluster), nodes }))
 }
 
 /// Parses a JSON request body; the error is the 400 response to send.

@@ -63,6 +63,7 @@ pub use nodes::network_health::{InterfaceState, LostLink, NetworkState};
 pub use nodes::quorum::{Quorum, WitnessHost, WitnessState};
 pub use nodes::replacement::{JoinClaim, WAIT_SECONDS_FACT};
 pub use policy::affinity::RULE_TYPES;
+pub use policy::fault_domains::parse_fault_domain;
 pub use properties::typed_config::{ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig};
 pub use recent_notices::RecentNotices;
 pub use shared_volumes::{REDIRECTED_ACCESS, SharedVolume, VolumeState};

@@ -377,8 +377,11 @@ impl Names {
         }
     }
 
-    /// Adds the name that a step gives to an object, so that later lines can be parsed before it has run.
+    /// Adds the name that a step gives to an object or a site, so that later lines can be parsed before it has run.
     pub fn learn(&mut self, step: &StepKind) {
+        if let Some(site) = sites::assigned_site(step) {
+            self.sites.add_site(&site);
+        }
         match new_name(step) {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
@@ -391,6 +394,9 @@ impl Names {
 impl SymbolTable {
     /// Like [`Names::learn`].
     fn learn(&mut self, step: &StepKind) {
+        if let Some(site) = sites::assigned_site(step) {
+            self.sites.add_site(&site);
+        }
         match new_name(step) {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),

@@ -102,7 +102,6 @@ impl Runner for SimRunner {
         self.wait(&Condition::Settled, SETUP_TIMEOUT)?;
         self.shift_phase()?;
         self.world()?.measure_outages();
-        self.place_declared_sites()?;
         for (site, other, quality) in std::mem::take(&mut self.initial_links) {
             self.world()?.sites.set_quality(&site, &other, quality);
         }

@@ -12,6 +12,7 @@ use super::events::SimEvent;
 use super::external_host::HostedCall;
 use super::health_checks::HealthCheck;
 use super::invariant_facts::Fact;
+use super::sites::follow_configuration;
 use super::{Observation, ObservationPoint, World};
 use crate::machine::{Behaviour, StatusReport};
 use crate::quorum_device::Device;
@@ -42,6 +43,7 @@ impl World {
             Event::Batch(vec![Event::StoragePath { is_cut }, event])
         };
         let effects = engine.step(now, event);
+        follow_configuration(&mut self.sites, engine.state());
         if id == APPLY_AHEAD_NODE
             && matches!(self.apply_mode, ApplyMode::Traced)
             && let Some(job) = engine.next_apply_job()

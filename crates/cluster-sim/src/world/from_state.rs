@@ -8,7 +8,7 @@ use cluster_engine::state::{ClusterState, NodeState};
 use cluster_engine::{ApplyMode, NetworkLayout, SharedApplyCache};
 
 use super::events::SimEvent;
-use super::sites::Sites;
+use super::sites::{Sites, follow_configuration};
 use super::{START, World};
 use crate::machine::Behaviour;
 use crate::quorum_device::{ArbitrationTiming, Device};
@@ -40,7 +40,7 @@ impl World {
         let apply_cache = SharedApplyCache::default();
         let mut world = World::empty(seed, Sabotage::default(), ApplyMode::Shared(apply_cache.clone()));
         world.now = START.max(Time(state.at.0 + 1));
-        world.sites = super::sites::declared_sites(state);
+        follow_configuration(&mut world.sites, state);
         let index = state.applied.max(1);
         let data = apply_cache.encode(state.clone());
         let stored = |data: Bytes, voters: &Voters| StoredState {

@@ -40,15 +40,21 @@ impl World {
                 }
             }
             Fault::Cables { node, cut } => self.cut_cables(self.find_node(node)?, None, *cut),
-            Fault::Site { site, fault } => match fault {
-                SiteFault::Power { is_on: true } => self.start_site(site),
-                SiteFault::Power { is_on: false } => {
-                    self.remember_resources();
-                    self.kill_site(site);
+            Fault::Site { site, fault } => {
+                self.require_site(site)?;
+                if let SiteFault::Cut { other: Some(other), .. } | SiteFault::Distance { other, .. } = fault {
+                    self.require_site(other)?;
                 }
-                SiteFault::Cut { other, cut } => self.cut_site(site, other.as_deref(), *cut),
-                SiteFault::Distance { other, quality } => self.sites.set_quality(site, other, *quality),
-            },
+                match fault {
+                    SiteFault::Power { is_on: true } => self.start_site(site),
+                    SiteFault::Power { is_on: false } => {
+                        self.remember_resources();
+                        self.kill_site(site);
+                    }
+                    SiteFault::Cut { other, cut } => self.cut_site(site, other.as_deref(), *cut),
+                    SiteFault::Distance { other, quality } => self.sites.set_quality(site, other, *quality),
+                }
+            }
             Fault::RepairLinks => self.repair_links(),
             Fault::Partition { sides } => {
                 let side_of = |name: &String| sides.iter().position(|side| side.contains(name));

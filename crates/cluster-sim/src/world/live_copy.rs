@@ -170,7 +170,7 @@ impl World {
             }
         }
         for site in &conditions.sites {
-            self.sites.place_nodes(&site.name, node_ids(state, &site.nodes));
+            self.sites.add_site(&site.name);
             for device in self.devices.keys().filter(|_| site.witness) {
                 self.sites.place_device(&site.name, *device);
             }

@@ -2,35 +2,30 @@
 //!
 //! Distance draws from a generator of its own, and only where it is set, so it changes no other random number.
 
-use cluster_api::{Guid, Millis, NodeId, names};
-use cluster_engine::Topology;
+use cluster_api::{Guid, Millis, NodeId};
 use cluster_engine::state::ClusterState;
+use cluster_engine::{StateVersion, Topology};
 
 use super::World;
+use crate::scenario::SimError;
 
 /// The sites of a world. Its devices are identified by their resources.
 pub type Sites = Topology<NodeId, Guid>;
 
-/// The sites that the `FaultDomainId` of a cluster's nodes name, with no distance between them and no device at any.
-#[must_use]
-pub fn declared_sites(state: &ClusterState) -> Sites {
-    let mut sites = Sites::default();
-    place_declared(&mut sites, state);
-    sites
-}
-
-/// Puts each node that is at no site yet at the one that its `FaultDomainId` names.
-pub(crate) fn place_declared(sites: &mut Sites, state: &ClusterState) {
-    for node in state.nodes.values() {
-        let Some(name) = node.config.domain.first().filter(|_| sites.site_of_node(&node.id).is_none()) else {
-            continue;
-        };
-        let site = sites.sites().iter().find(|known| names::same(known, name)).unwrap_or(name).clone();
-        sites.place_nodes(&site, [node.id]);
-    }
+/// Puts each node at the site that its `FaultDomainId` names, if this state is the newest so far.
+pub(super) fn follow_configuration(sites: &mut Sites, state: &ClusterState) {
+    sites.follow(StateVersion::of(state), state.nodes.keys().filter_map(|id| Some((*id, state.site(*id)?))));
 }
 
 impl World {
+    /// The parser accepts every site that a script has named, even if the change was refused or the nodes have left.
+    pub(super) fn require_site(&self, name: &str) -> Result<(), SimError> {
+        match self.sites.find_site(name) {
+            Some(_) => Ok(()),
+            None => Err(SimError::NotFound { noun: "site", name: name.to_owned() }),
+        }
+    }
+
     /// A site loses its power: its machines end with all that they run, and its devices do not answer.
     pub fn kill_site(&mut self, site: &str) {
         self.sites.set_down(site, true);

@@ -29,11 +29,16 @@ pub(in crate::state) fn widest_heartbeat_span(hive: &Hive) -> HeartbeatSpan {
 
 /// The parts of a node's `FaultDomainId`.
 pub(in crate::state) fn read_fault_domain(hive: &Hive, node: &str) -> Vec<String> {
+    parse_fault_domain(&hive.sz(node, common::node::FAULT_DOMAIN_ID).unwrap_or_default())
+}
+
+/// Splits a value of `FaultDomainId` into the site, rack and chassis that it names.
+#[must_use]
+pub fn parse_fault_domain(text: &str) -> Vec<String> {
     // A real cluster stores a GUID there, which names no location.
-    let text = hive
-        .sz(node, common::node::FAULT_DOMAIN_ID)
-        .filter(|text| text.trim_matches(['{', '}']).parse::<Guid>().is_err());
-    let text = text.unwrap_or_default();
+    if text.trim_matches(['{', '}']).parse::<Guid>().is_ok() {
+        return Vec::new();
+    }
     text.split('/').map(str::trim).filter(|part| !part.is_empty()).take(LEVELS.len()).map(str::to_owned).collect()
 }
 
@@ -78,7 +83,8 @@ impl ClusterState {
     }
 
     /// The site of a node.
-    fn site(&self, node: NodeId) -> Option<&str> {
+    #[must_use]
+    pub fn site(&self, node: NodeId) -> Option<&str> {
         self.nodes.get(&node)?.config.domain.first().map(String::as_str)
     }
 

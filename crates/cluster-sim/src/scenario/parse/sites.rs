@@ -1,5 +1,12 @@
 //! Parses the lines about sites: where things stand, the links between sites, and the faults of a whole site.
 
+use cluster_api::names;
+use cluster_api::rpc::Kind;
+use cluster_engine::state::parse_fault_domain;
+use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
+use cluster_view::admin_command::verbs::ObjectChange;
+use cluster_view::admin_command::{AdminCommand, assignments};
+
 use super::super::script::{Action, Condition, Setup, StepKind};
 use super::super::split_brain::Length;
 use super::super::syntax_error::SyntaxError;
@@ -15,6 +22,18 @@ pub(super) fn parse_site(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     }
     symbols.sites.place_nodes(&name, nodes.iter().cloned());
     Ok(StepKind::Setup(Setup::Site { name, nodes }))
+}
+
+/// The site that a step names by setting a node's `FaultDomainId`.
+pub(super) fn assigned_site(step: &StepKind) -> Option<String> {
+    let StepKind::Action(Action::Operation(operation)) = step else { return None };
+    let AdminCommand::Object(Kind::Node, ObjectChange::Properties(assign)) = &operation.commands.first()?.command
+    else {
+        return None;
+    };
+    let (_, value) =
+        assignments::to_pairs(&assign.values).into_iter().find(|(name, _)| names::same(name, FAULT_DOMAIN_ID))?;
+    parse_fault_domain(&value).into_iter().next()
 }
 
 /// Parses an optional `at site NAME` after the declaration of a quorum device, and returns the step with its text.
@@ -87,8 +106,11 @@ fn parse_any_site(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<String, 
     if symbols.nodes.find(&name).is_some() {
         return Err(SyntaxError::DuplicateName { name });
     }
-    if name.is_empty() || name.trim() != name || name.contains('/') {
-        return Err(SyntaxError::invalid_token("a site name without slashes or surrounding spaces", &name));
+    if parse_fault_domain(&name) != [name.as_str()] {
+        return Err(SyntaxError::invalid_token(
+            "a site name (not a GUID) without slashes or surrounding spaces",
+            &name,
+        ));
     }
-    Ok(symbols.sites.sites().iter().find(|known| cluster_api::names::same(known, &name)).cloned().unwrap_or(name))
+    Ok(symbols.sites.find_site(&name).unwrap_or(&name).to_owned())
 }

@@ -8,26 +8,16 @@ use cluster_engine::state::properties::common::node::FAULT_DOMAIN_ID;
 use super::SimRunner;
 use super::error::SimError;
 use crate::world::World;
-use crate::world::sites::place_declared;
 
 impl SimRunner {
-    /// Puts machines at a site, and tells the cluster so.
+    /// Creates a site, and sets the `FaultDomainId` of its nodes. A node that is already there keeps its rack.
     pub(super) fn create_site(&mut self, site: &str, names: &[String]) -> Result<(), SimError> {
-        let nodes: Vec<NodeId> = names.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
-        self.world()?.sites.place_nodes(site, nodes.iter().copied());
+        let mut nodes: Vec<NodeId> = names.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+        self.world()?.sites.add_site(site);
+        let present = self.world()?.sites.nodes_at(site);
+        nodes.retain(|node| !present.contains(node));
         let values = [(FAULT_DOMAIN_ID.to_owned(), site.to_owned())];
         nodes.into_iter().try_for_each(|node| self.set_properties(Object::Node(node), &values))
-    }
-
-    /// Puts the nodes whose FaultDomainId was set directly at those sites.
-    pub(super) fn place_declared_sites(&mut self) -> Result<(), SimError> {
-        let world = self.world()?;
-        let mut sites = world.sites.clone();
-        if let Some(state) = world.newest_state() {
-            place_declared(&mut sites, state);
-        }
-        world.sites = sites;
-        Ok(())
     }
 
     pub(super) fn place_device(&mut self, device: &str, site: &str) -> Result<(), SimError> {
