@@ -152,6 +152,16 @@ fn anonymizing_drops_unknown_values_and_keys() {
 }
 
 #[test]
+fn anonymizing_keeps_each_node_at_its_site() {
+    let mut text = small_export(3, &[("a", "")]);
+    for (node, domain) in [("srv1", "Oslo/R1"), ("srv2", "Oslo/R2"), ("srv3", "22222222-2222-4222-8222-222222222222")] {
+        text = text.replace(&format!("\"{node}\"\n"), &format!("\"{node}\"\n\"FaultDomainId\"=\"{domain}\"\n"));
+    }
+    let nodes = format!("{:?}", import(&[&text], true).document.nodes);
+    assert!(nodes.contains("Site1/Rack1") && nodes.contains("Site1/Rack2") && !nodes.contains("Site2"), "{nodes}");
+}
+
+#[test]
 fn only_the_dependency_that_closes_a_cycle_is_dropped() {
     let ids = ["1", "2", "3"].map(|number| format!("11111111-1111-4111-8111-{number:0>12}"));
     let depends = |providers: &[&String]| {

@@ -18,7 +18,7 @@ use cluster_api::codes::win32;
 use cluster_api::names::{fold, same};
 use cluster_api::rpc::Kind;
 use cluster_engine::quorum::Model;
-use cluster_engine::state::{RULE_TYPES, properties};
+use cluster_engine::state::{RULE_TYPES, parse_fault_domain, properties};
 
 use super::Imported;
 use super::history::{Event, Fact, KnownState, LogWarning, api_state};
@@ -295,7 +295,11 @@ impl Pseudonyms {
             "Name" | "DnsName" if is_cluster_name => self.name(Kind::Cluster, real),
             "Name" | "DnsName" => self.pseudonym("HOST", real),
             "AntiAffinityClassNames" => self.pseudonym("Class", real),
-            "PreferredSite" | "FaultDomainId" => self.pseudonym("Site", real),
+            "PreferredSite" => self.pseudonym("Site", real),
+            "FaultDomainId" => {
+                let levels = ["Site", "Rack", "Chassis"].into_iter().zip(parse_fault_domain(real));
+                levels.map(|(stem, name)| self.pseudonym(stem, &name)).collect::<Vec<_>>().join("/")
+            }
             "Network" => match real.strip_prefix("[[network ").and_then(|rest| rest.strip_suffix("]]")) {
                 Some(name) => format!("[[network {}]]", self.name(Kind::Network, name)),
                 None => self.name(Kind::Network, real),
