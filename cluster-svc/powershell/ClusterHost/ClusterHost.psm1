@@ -142,9 +142,9 @@ function Get-Volume {
         $online = (Get-LocalResource 'Physical Disk').Name
         $disks = Get-Json '' '/disks' | Where-Object { $Partition ? $_.Number -eq $Partition.DiskNumber : $_.SharedVolume -or ($_.Resource -and $_.Resource -in $online) }
         foreach ($disk in $disks | Where-Object Name -Like $FileSystemLabel) {
-            $id = $disk.SharedVolume.VolumeName ?? "\\?\Volume$($disk.Id)\"
+            $id = $disk.VolumeName
             [pscustomobject] @{
-                FileSystemLabel = $disk.Name; FileSystem = $disk.SharedVolume ? 'CSVFS' : [IO.DriveInfo]::new($disk.Path).DriveFormat; Path = $disk.VolumePath
+                FileSystemLabel = $disk.Name; FileSystem = $disk.FileSystem; Path = $id
                 DriveType = 'Fixed'; HealthStatus = 'Healthy'; Size = [ulong] $disk.Size; SizeRemaining = [ulong] $disk.FreeSpace; UniqueId = $id; ObjectId = $id
             }
         }
@@ -156,7 +156,7 @@ function Get-Volume {
 function Get-Disk {
     [CmdletBinding()] param([Parameter(Position = 0)] [uint[]] $Number, [string] $CimSession)
     Get-Json $CimSession '/disks' | Where-Object { $null -eq $Number -or $_.Number -in $Number } | ForEach-Object {
-        [pscustomobject] @{ Number = [uint] $_.Number; FriendlyName = $_.Name; Guid = $_.Id; Size = [ulong] $_.Size; PartitionStyle = 'GPT'; IsClustered = [bool] $_.Resource }
+        [pscustomobject] @{ Number = [uint] $_.Number; FriendlyName = $_.Name; Guid = $_.Id; Signature = [uint] $_.Signature; Size = [ulong] $_.Size; PartitionStyle = 'GPT'; IsClustered = [bool] $_.Resource }
     }
 }
 

@@ -25,8 +25,8 @@ $Classes = @{
     MSCluster_AvailableDisk       = { Get-Json $Cluster '/disks' | Where-Object -Not Resource }, { ConvertTo-DiskMember $_ }
     MSCluster_DiskPartition       = { Get-Json $Cluster '/disks' | Where-Object Resource }, {
         @{
-            Path = $_.VolumePath; MountPoints = @($_.VolumePath); VolumeLabel = $_.Name; VolumeGuid = $_.Id.Trim('{', '}'); PartitionNumber = [uint] 1
-            FileSystem = $_.SharedVolume ? 'CSVFS' : [IO.DriveInfo]::new($_.Path).DriveFormat; TotalSize = [ulong] ($_.Size -shr 20); FreeSpace = [ulong] ($_.FreeSpace -shr 20)
+            Path = $_.DeviceName; MountPoints = @($_.VolumePath); VolumeLabel = $_.Name; VolumeGuid = $_.Id.Trim('{', '}'); PartitionNumber = [uint] 1
+            FileSystem = $_.FileSystem; TotalSize = [ulong] ($_.Size -shr 20); FreeSpace = [ulong] ($_.FreeSpace -shr 20)
         }
     }
     MSCluster_ClusterSharedVolume = { Get-ClusterSharedVolume -Cluster $Cluster }, {
@@ -160,7 +160,7 @@ function Add-WmiMember {
     foreach ($instance in $input) {
         $class, $it = Get-Origin $instance
         $key = $class -eq 'MSCluster_DiskPartition' ? 'Path' : 'Name'
-        $instance | Add-Member __RELPATH "$class.$key=`"$($instance.$key)`""
+        $instance | Add-Member __RELPATH "$class.$key=`"$($instance.$key -replace '\\', '\\')`""
         $instance | Add-Member ScriptMethod ToString { $this.__RELPATH } -Force
         $instance | Add-Member ScriptMethod GetRelated { $this | Get-CimAssociatedInstance -ResultClassName $args[0] | Add-WmiMember }
         foreach ($name in $Methods[$class].Keys) {

@@ -1,6 +1,5 @@
 //! The disks that the nodes see, whether a resource uses them or not.
 
-use cluster_api::object::Object;
 use cluster_engine::state::{ClusterState, Node, Resource, ResourceState, SharedVolume};
 use serde::{Deserialize, Serialize};
 
@@ -15,8 +14,14 @@ pub struct DiskView {
     pub name: String,
     /// What `DiskIdGuid` calls it: a GUID in braces.
     pub id: String,
-    /// What `Signature` calls it.
+    /// What `DiskSignature` calls it.
     pub signature: u32,
+    /// As in `\\?\Volume{GUID}\`.
+    pub volume_name: String,
+    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last backslash.
+    pub device_name: String,
+    /// `NTFS`, or `CSVFS` for a shared volume.
+    pub file_system: String,
     /// The folder, on the node that answers.
     pub path: String,
     /// The path for programs and properties. It works on whichever node owns the disk, while the disk is online.
@@ -39,8 +44,6 @@ pub struct DiskView {
 pub struct SharedVolumeView {
     /// The name of its folder in `ClusterStorage`, and of its group.
     pub name: String,
-    /// As in `\\?\Volume{GUID}\`.
-    pub volume_name: String,
     pub coordinator: String,
     pub redirected_access: bool,
     pub maintenance_mode: bool,
@@ -65,8 +68,6 @@ impl SharedVolumeView {
     #[must_use]
     pub fn new(state: &ClusterState, volume: SharedVolume<'_>) -> SharedVolumeView {
         let SharedVolume { group, disk } = volume;
-        let disk_id = state.hive.sz(&Object::Resource(disk.id).parameters_key(), "DiskIdGuid");
-        let disk_id = disk_id.and_then(|text| text.parse().ok()).unwrap_or(disk.id);
         let redirected_access = state.is_redirected(volume);
         let on_node = |node: &Node| VolumeNodeView {
             node: node.config.name.clone(),
@@ -75,7 +76,6 @@ impl SharedVolumeView {
         };
         SharedVolumeView {
             name: group.config.name.clone(),
-            volume_name: format!(r"\\?\Volume{{{disk_id}}}\"),
             coordinator: state.node_name(group.owner),
             redirected_access,
             maintenance_mode: disk.config.in_maintenance,

@@ -8,14 +8,15 @@ public enum ClusterSharedVolumeFaultState { NoFaults, NoDirectIO, NoAccess, InMa
 public sealed class ClusterSharedVolume : ClusterResource
 {
     internal JsonNode Volume => View["SharedVolume"] ?? throw new ClusterCmdletException(ERROR_NOT_FOUND, $"'{this}' is not a shared volume.", isNotFound: true);
+    internal JsonNode Disk => Connection.Get("/disks").AsArray().FirstOrDefault(it => Equals((string)it["Resource"]));
 
     /// One element, because a disk has one partition.
     public List<ClusterSharedVolumeInfo> SharedVolumeInfo
     {
         get
         {
-            var (volume, disk) = (Volume, Connection.Get("/disks").AsArray().FirstOrDefault(it => Equals((string)it["Resource"])));
-            var partition = disk == null ? null : new ClusterDiskPartitionInfo((string)volume["VolumeName"], (ulong)disk["Size"], (ulong)disk["FreeSpace"]);
+            var (volume, disk) = (Volume, Disk);
+            var partition = disk == null ? null : new ClusterDiskPartitionInfo((string)disk["VolumeName"], (ulong)disk["Size"], (ulong)disk["FreeSpace"]);
             return [new((ClusterSharedVolumeFaultState)(int)volume["FaultState"], $@"C:\ClusterStorage\{volume["Name"]}",
                 (bool)volume["MaintenanceMode"], partition, (bool)volume["RedirectedAccess"])];
         }
@@ -24,7 +25,7 @@ public sealed class ClusterSharedVolume : ClusterResource
     /// Fails unless `name` is null, or the volume's name, path or GUID path.
     internal ClusterSharedVolume Named(string name)
     {
-        string[] names = [$"{Volume["Name"]}", $@"C:\ClusterStorage\{Volume["Name"]}", $"{Volume["VolumeName"]}".TrimEnd('\\')];
+        string[] names = [$"{Volume["Name"]}", $@"C:\ClusterStorage\{Volume["Name"]}", $"{Disk?["VolumeName"]}".TrimEnd('\\')];
         return name == null || names.Contains(name.TrimEnd('\\'), StringComparer.OrdinalIgnoreCase) ? this
             : throw new ClusterCmdletException(ERROR_NOT_FOUND, $"The volume of '{this}' is {names[1]}, not '{name}'.", isNotFound: true);
     }
@@ -111,12 +112,13 @@ partial class GetClusterSharedVolumeStateCommand
         var disks = Input is ClusterNode ? Target.All<ClusterSharedVolume>().FindAll(it => MatchesAny(Name, it)) : Find<ClusterSharedVolume>(Name);
         return from disk in disks
                let volume = disk.Volume
+               let volumeName = (string)disk.Disk?["VolumeName"]
                from node in volume["Nodes"].AsArray()
                where MatchesAny(nodes, node["Node"])
                select new ClusterSharedVolumeStateInfo(
                    (bool)node["HasDiskConnectivity"] ? default : ClusterSharedVolumeBlockRedirectedIOReason.NoDiskConnectivity,
                    (bool)volume["RedirectedAccess"] ? ClusterSharedVolumeFileSystemRedirectedIOReasons.UserRequest : default,
-                   disk.Name, (string)node["Node"], Enum.Parse<ClusterSharedVolumeState>((string)node["State"]), (string)volume["Name"], (string)volume["VolumeName"]);
+                   disk.Name, (string)node["Node"], Enum.Parse<ClusterSharedVolumeState>((string)node["State"]), (string)volume["Name"], volumeName);
     }
 }
 

@@ -6,6 +6,9 @@
 use std::path::{Path, PathBuf};
 
 use clusres::storage::device::{self, DiskSelector};
+use clusres::storage::shared_volumes::common_path;
+use clusres::{Disk, DiskIdentity, FILE_SYSTEM, SHARED_FILE_SYSTEM};
+use cluster_api::built_in_values::drive_letter;
 use cluster_api::codes::control::{
     CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS,
     CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX,
@@ -13,11 +16,12 @@ use cluster_api::codes::control::{
 use cluster_api::codes::win32;
 use cluster_api::names::same;
 use cluster_api::object::Object;
-use cluster_api::{Refusal, RequestError};
+use cluster_api::{Guid, Refusal, RequestError};
 use cluster_engine::state::{ClusterState, Resource};
 use cluster_node::shared_storage;
-use cluster_view::DiskView;
+use cluster_view::{DiskView, SharedVolumeView};
 use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
+use resapi_sys_mock::property_list::{self, Value};
 
 use super::backend::Backend;
 
@@ -44,7 +48,7 @@ pub(super) async fn list(
         return Ok(None);
     }
     let find =
-        move |shared_dir: &Path, used: &[PathBuf], _: &[String]| clusres::free_disks(shared_dir, used, is_extended);
+        move |shared_dir: &Path, used: &[PathBuf], _: &[Guid]| clusres::free_disks(shared_dir, used, is_extended);
     Ok(Some(with_used_folders(backend, state, find).await?))
 }
 
@@ -53,51 +57,101 @@ pub(super) async fn list(
 /// # Errors
 /// `ERROR_NOT_READY` if the shared storage hangs.
 pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result<Vec<DiskView>, Refusal> {
-    let describe = |shared_dir: &Path, used: &[PathBuf], users: &[String]| -> Vec<DiskView> {
-        let view = |disk: clusres::Disk| DiskView {
+    let shared_dir = backend.shared_dir();
+    let mut views = Vec::new();
+    for (disk, user) in disks_and_users(backend, state).await? {
+        let resource = user.and_then(|id| state.resources.get(&id));
+        let shared_volume = resource.and_then(|resource| SharedVolumeView::of_resource(state, resource));
+        let drive = user.and_then(|id| state.hive.sz(&Object::Resource(id).parameters_key(), "Drive"));
+        let (letter, file_system, volume_path) = match &shared_volume {
+            Some(volume) => (None, SHARED_FILE_SYSTEM, common_path(&shared_dir, &volume.name)),
+            None => (drive.and_then(|text| drive_letter(&text).ok()), FILE_SYSTEM, disk.volume),
+        };
+        views.push(DiskView {
             number: disk.number,
-            id: format!("{{{}}}", disk.id),
-            signature: disk.signature,
+            id: disk.identity.id_in_braces(),
+            signature: disk.identity.signature,
+            volume_name: disk.identity.volume_name(),
+            device_name: disk.identity.device_name(letter),
+            name: disk.identity.name,
+            file_system: file_system.to_owned(),
             path: disk.folder.display().to_string(),
-            volume_path: disk.volume.display().to_string(),
+            volume_path: volume_path.display().to_string(),
             size: disk.total_bytes,
             free_space: disk.free_bytes,
-            resource: used.iter().position(|folder| folder.starts_with(&disk.folder)).map(|index| users[index].clone()),
-            name: disk.name,
-            shared_volume: None,
-        };
-        clusres::list_disks(shared_dir, used).into_iter().map(view).collect()
-    };
-    let mut disks = with_used_folders(backend, state, describe).await?;
-    for disk in &mut disks {
-        let resource = disk.resource.as_deref().and_then(|name| state.find_resource(name));
-        disk.shared_volume = resource.and_then(|resource| cluster_view::SharedVolumeView::of_resource(state, resource));
-        if let Some(volume) = &disk.shared_volume {
-            disk.volume_path = clusres::storage::shared_volumes::common_path(&backend.shared_dir(), &volume.name)
-                .display()
-                .to_string();
-        }
+            resource: resource.map(|resource| resource.config.name.clone()),
+            shared_volume,
+        });
     }
-    Ok(disks)
+    Ok(views)
+}
+
+/// All disks, each with the id of the resource that uses it.
+pub(super) async fn disks_and_users(
+    backend: &dyn Backend,
+    state: &ClusterState,
+) -> Result<Vec<(Disk, Option<Guid>)>, Refusal> {
+    let list = |shared_dir: &Path, used: &[PathBuf], users: &[Guid]| -> Vec<(Disk, Option<Guid>)> {
+        let with_user = |disk: Disk| {
+            let user = used.iter().position(|folder| *folder == disk.folder).map(|index| users[index]);
+            (disk, user)
+        };
+        clusres::list_disks(shared_dir, used).into_iter().map(with_user).collect()
+    };
+    with_used_folders(backend, state, list).await
+}
+
+/// The identity of a resource's disk; `None` if it has no disk, or the disk cannot be found.
+pub(crate) async fn identity(backend: &dyn Backend, state: &ClusterState, object: &Object) -> Option<DiskIdentity> {
+    let Object::Resource(id) = object else { return None };
+    let selector = selector(state, state.resources.get(id)?)?;
+    let shared_dir = backend.shared_dir();
+    if selector.path.is_empty() {
+        return access_storage(move || selector.identity(&shared_dir)).await.ok().flatten();
+    }
+    selector.identity(&shared_dir)
+}
+
+/// The value of a private property that Windows fills in by itself. It is not stored, so it cannot outlast a new `DiskPath`.
+pub(crate) fn identity_property(disk: &DiskIdentity, name: &str) -> Option<Value> {
+    match name {
+        "DiskSignature" => Some(Value::Dword(disk.signature)),
+        "DiskIdGuid" => Some(Value::Sz(disk.id_in_braces())),
+        _ => None,
+    }
+}
+
+/// A list of private properties with the disk's identity filled in; `None` if the list is malformed.
+pub(super) fn with_identity(list: &[u8], disk: &DiskIdentity) -> Option<Vec<u8>> {
+    let mut properties = Vec::new();
+    for property in property_list::parse(list).ok()? {
+        let value = identity_property(disk, &property.name).or_else(|| property.value().ok())?;
+        properties.push((property.name, value));
+    }
+    Some(property_list::build(properties))
 }
 
 /// Calls `read`, on a thread that may hang, with the shared directory, the folders that resources use as disks, and the
-/// names of those resources in the same order.
+/// ids of those resources in the same order.
 async fn with_used_folders<T: Send + 'static>(
     backend: &dyn Backend,
     state: &ClusterState,
-    read: impl FnOnce(&Path, &[PathBuf], &[String]) -> T + Send + 'static,
+    read: impl FnOnce(&Path, &[PathBuf], &[Guid]) -> T + Send + 'static,
 ) -> Result<T, Refusal> {
-    let with_name = |resource: &Resource| Some((selector(state, resource)?, resource.config.name.clone()));
-    let selectors: Vec<(DiskSelector, String)> = state.resources.values().filter_map(with_name).collect();
+    let with_id = |resource: &Resource| Some((selector(state, resource)?, resource.id));
+    let selectors: Vec<(DiskSelector, Guid)> = state.resources.values().filter_map(with_id).collect();
     let shared_dir = backend.shared_dir();
     let read = move || {
         // A resource whose disk is not configured or does not exist uses none.
         let resolve =
-            |(selector, name): (DiskSelector, String)| Some((device::disk_folder(&shared_dir, &selector).ok()?, name));
-        let (used, users): (Vec<PathBuf>, Vec<String>) = selectors.into_iter().filter_map(resolve).unzip();
+            |(selector, id): (DiskSelector, Guid)| Some((device::disk_folder(&shared_dir, &selector).ok()?, id));
+        let (used, users): (Vec<PathBuf>, Vec<Guid>) = selectors.into_iter().filter_map(resolve).unzip();
         read(&shared_dir, &used, &users)
     };
+    access_storage(read).await
+}
+
+async fn access_storage<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> Result<T, Refusal> {
     let result = tokio::task::spawn_blocking(move || shared_storage::call(shared_storage::TIMEOUT, read)).await;
     let hangs = || Refusal::new(win32::ERROR_NOT_READY, "The shared storage does not answer; check its server.");
     result.ok().flatten().ok_or_else(hangs)

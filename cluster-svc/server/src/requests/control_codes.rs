@@ -158,6 +158,13 @@ pub(super) async fn control_as(
         None => service_control(backend, &snapshot, target, code, input).await?,
     };
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
+        && code == CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES
+        && let Some(disk) = available_disks::identity(backend, &snapshot.state, target).await
+        && let Some(list) = available_disks::with_identity(output, &disk)
+    {
+        *output = list;
+    }
+    if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && properties::returns_list(operation(code))
     {
         property_list::add_final_end_mark(output);

@@ -3,6 +3,7 @@
 
 use cluster_api::codes::control::{
     CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO, CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO,
+    CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX,
     CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO,
 };
 use cluster_api::codes::win32;
@@ -11,7 +12,9 @@ use cluster_api::registry::Value;
 use cluster_api::{Operation, RequestError};
 use cluster_engine::state::{ClusterState, REDIRECTED_ACCESS, ResourceState};
 use cluster_view::SharedVolumeView;
+use resapi_sys_mock::property_list;
 
+use super::available_disks;
 use super::backend::Backend;
 use super::control_codes::ControlOutcome;
 use super::operations::execute;
@@ -23,7 +26,7 @@ const VOLUME_INFO_BYTES: u32 = 640;
 const FRIENDLY_NAME_UNITS: usize = 260;
 const VOLUME_NAME_UNITS: usize = 50;
 
-/// MS-CMRP 3.1.4.3.1.48, .52 and .53; `None` for any other code, or if the target is not a shared volume.
+/// MS-CMRP 3.1.4.3.1.48, .52 and .53, and the disk's description; `None` for any other code, or if the target is not a shared volume.
 pub(super) async fn control(
     backend: &dyn Backend,
     state: &ClusterState,
@@ -42,27 +45,40 @@ pub(super) async fn control(
                 "the disk is not online".to_owned(),
             )));
         }
-        CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO => volume_info(&view),
+        CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO => {
+            volume_info(&view, &volume_name(backend, state, target).await)
+        }
+        CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO | CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => {
+            let disks = available_disks::disks_and_users(backend, state).await?;
+            let Some((disk, _)) = disks.iter().find(|(_, user)| *user == Some(*id)) else { return Ok(None) };
+            let is_extended = code == CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX;
+            property_list::build_values(&disk.info_values(None, clusres::SHARED_FILE_SYSTEM, is_extended))
+        }
         // A disk has only one volume, so the name in the input is not needed.
         CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO | CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO => {
             let switch = Value::dword((code == CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO).into());
             let values = vec![(REDIRECTED_ACCESS.to_owned(), Some(switch))];
             execute(backend, [Operation::SetPrivate { object: Object::Group(volume.group.id), values }]).await?;
-            fixed_text(&view.volume_name, VOLUME_NAME_UNITS)
+            fixed_text(&volume_name(backend, state, target).await, VOLUME_NAME_UNITS)
         }
         _ => return Ok(None),
     };
     Ok(Some(ControlOutcome::Completed(win32::ERROR_SUCCESS, output)))
 }
 
+/// Empty if the disk cannot be found.
+async fn volume_name(backend: &dyn Backend, state: &ClusterState, disk: &Object) -> String {
+    available_disks::identity(backend, state, disk).await.map(|disk| disk.volume_name()).unwrap_or_default()
+}
+
 /// A value list with one CLUS_CSV_VOLUME_INFO.
-fn volume_info(view: &SharedVolumeView) -> Vec<u8> {
+fn volume_info(view: &SharedVolumeView, volume_name: &str) -> Vec<u8> {
     let (volume_offset, partition_number, backup_state, end_mark) = (0_u64, 1, 0, 0_u32);
     let mut list = [BINARY_VALUE, VOLUME_INFO_BYTES].map(u32::to_le_bytes).concat();
     list.extend(volume_offset.to_le_bytes());
     list.extend([partition_number, view.fault_state, backup_state].map(u32::to_le_bytes).concat());
     list.extend(fixed_text(&view.name, FRIENDLY_NAME_UNITS));
-    list.extend(fixed_text(&view.volume_name, VOLUME_NAME_UNITS));
+    list.extend(fixed_text(volume_name, VOLUME_NAME_UNITS));
     list.extend(end_mark.to_le_bytes());
     list
 }

@@ -35,6 +35,7 @@ use tokio::time::Instant;
 use super::error::ApiResult;
 use super::forward::Hop;
 use super::{Api, consistency};
+use crate::requests::available_disks;
 use crate::requests::control_codes::{control_code, operation};
 
 /// How long a read waits for libraries; for all resources, [`READ_TIMEOUT_PER_RESOURCE`] longer for each.
@@ -109,10 +110,13 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
         }
     };
     // A timeout alone would still send the request after the deadline.
-    let answer = match Instant::now() < deadline {
+    let mut answer = match Instant::now() < deadline {
         true => tokio::time::timeout_at(deadline, ask).await.ok(),
         false => None,
     };
+    if let Some(Ok(described)) = &mut answer {
+        fill_in_disk_identity(api, &object, described).await?;
+    }
     api.read_state(|context| match answer {
         Some(Ok(described)) => {
             let mut views = to_views(described, &stored(context.state, &object));
@@ -128,6 +132,21 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
         None => PrivateProperties::only_stored(context.state, &object, "it took too long"),
     })
     .await
+}
+
+async fn fill_in_disk_identity(api: &Api, object: &Object, described: &mut [Description]) -> ApiResult<()> {
+    // Most resources are not disks, and need no snapshot.
+    if !described.iter().any(|property| property.name == "DiskSignature") {
+        return Ok(());
+    }
+    let state = api.backend.snapshot().await?.state;
+    let Some(disk) = available_disks::identity(&*api.backend, &state, object).await else { return Ok(()) };
+    for property in described {
+        if let Some(value) = available_disks::identity_property(&disk, &property.name) {
+            property.value = Some(value);
+        }
+    }
+    Ok(())
 }
 
 /// The network of an address resource, which Windows fills in by itself.

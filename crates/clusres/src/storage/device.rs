@@ -18,7 +18,7 @@ use resapi::{Error, Result};
 use wolfden_os::{atomic_files, private_files};
 
 use crate::environment;
-use crate::storage::disk_info;
+use crate::storage::disk_info::{self, DiskIdentity};
 use crate::storage::shared_folder::{self, FolderError};
 
 /// The path from one node to shared storage; it can be cut to inject a fault.
@@ -147,6 +147,31 @@ impl DiskSelector {
         };
         DiskSelector { path: text("DiskPath"), signature, id: text("DiskIdGuid") }
     }
+
+    /// The identity of the selected disk; `None` if there is none. Accesses the storage only if `path` is empty.
+    #[must_use]
+    pub fn identity(&self, shared_dir: &Path) -> Option<DiskIdentity> {
+        let folder = environment::disks_dir(shared_dir).join(self.resolve(shared_dir).ok()?);
+        Some(DiskIdentity::of_folder(shared_dir, &folder))
+    }
+
+    /// The path of the selected disk: absolute, or relative to `<shared_dir>/disks`.
+    fn resolve(&self, shared_dir: &Path) -> Result<String> {
+        let DiskSelector { path, signature, id } = self;
+        if !path.is_empty() {
+            return Ok(path.strip_prefix("disks/").unwrap_or(path).to_owned());
+        }
+        if *signature != 0 {
+            let name = disk_info::find_name(shared_dir, |disk| disk.signature == *signature);
+            return Ok(name.unwrap_or_else(|| format!("{signature:08x}")));
+        }
+        let not_found = |text: String| Error::new(win32::ERROR_FILE_NOT_FOUND, text);
+        if id.is_empty() {
+            return Err(not_found("neither DiskPath nor Signature is set; set DiskPath".to_owned()));
+        }
+        disk_info::find_name(shared_dir, |disk| id.parse::<cluster_api::Guid>() == Ok(disk.id))
+            .ok_or_else(|| not_found(format!("no disk has the DiskIdGuid {id}; see `cluster disk list`")))
+    }
 }
 
 /// The folder backing a Physical Disk. One with a relative path or a signature is created if missing; any other must
@@ -156,18 +181,8 @@ impl DiskSelector {
 /// `ERROR_FILE_NOT_FOUND` if nothing is set or no disk has the id, `ERROR_INVALID_PARAMETER` if the path escapes the
 /// shared directory, or a file system error.
 pub fn disk_folder(shared_dir: &Path, selector: &DiskSelector) -> Result<PathBuf> {
-    let not_found = |text: String| Error::new(win32::ERROR_FILE_NOT_FOUND, text);
-    let path = match selector {
-        DiskSelector { path, .. } if !path.is_empty() => path.clone(),
-        DiskSelector { signature: 0, id, .. } if id.is_empty() => {
-            return Err(not_found("neither DiskPath nor Signature is set; set DiskPath".to_owned()));
-        }
-        DiskSelector { signature: 0, id, .. } => disk_info::folder_name_for_id(shared_dir, id)
-            .ok_or_else(|| not_found(format!("no disk has the DiskIdGuid {id}; see `cluster disk list`")))?,
-        DiskSelector { signature, .. } => disk_info::folder_name_for_signature(shared_dir, *signature),
-    };
-    let relative = path.strip_prefix("disks/").unwrap_or(&path);
-    shared_folder::open_disk(&environment::disks_dir(shared_dir), relative).map_err(|folder_error| match folder_error {
+    let path = selector.resolve(shared_dir)?;
+    shared_folder::open_disk(&environment::disks_dir(shared_dir), &path).map_err(|folder_error| match folder_error {
         FolderError::LeavesSharedDirectory => {
             Error::new(win32::ERROR_INVALID_PARAMETER, format!("{path}: {folder_error}"))
         }

@@ -1,9 +1,10 @@
 //! A Physical Disk's responses to the `STORAGE_*` control codes (reference 05), matching those of Windows for a disk
 //! with one partition.
 //!
-//! A disk here is a folder, so some values are synthesized deterministically: the signature if none is set, the bus
-//! address and volume names. The list of all disks, and the numbered ones of a lab, are here too.
+//! A disk here is a folder, so its identifiers are derived from the folder's name (see [`DiskIdentity`]). The list of all
+//! disks, and the numbered ones of a lab, are here too.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use cluster_api::Guid;
@@ -17,6 +18,10 @@ use crate::storage::mounts::NodeMounts;
 
 /// The folder of a numbered disk is this word and its number.
 const NUMBERED_PREFIX: &str = "disk";
+
+/// The file systems that disks report, whichever one holds their folders.
+pub const FILE_SYSTEM: &str = "NTFS";
+pub const SHARED_FILE_SYSTEM: &str = "CSVFS";
 
 /// CLUSPROP_PIFLAG_STICKY and CLUSPROP_PIFLAG_USABLE.
 const PARTITION_FLAGS: u32 = 1 | 4;
@@ -43,10 +48,8 @@ pub(crate) const HANDLED_CODES: [u32; 5] = [
 pub(crate) struct DiskInfo {
     /// The folder that backs the disk.
     pub(crate) folder: PathBuf,
-    /// Its path on this node while it is online here; `None` for a disk that no resource uses.
-    pub(crate) mount_point: Option<PathBuf>,
-    /// The configured signature; 0 if none is set.
-    pub(crate) signature: u32,
+    /// Its path on this node while it is online here.
+    pub(crate) mount_point: PathBuf,
     /// Its drive letter for Windows programs.
     pub(crate) letter: Option<char>,
     /// The cluster's shared directory, which contains the disks.
@@ -56,11 +59,13 @@ pub(crate) struct DiskInfo {
 impl DiskInfo {
     /// Handles one of `HANDLED_CODES`; any other code gets default processing.
     pub(crate) fn control(&self, code: u32, input: &[u8]) -> Result<Control> {
+        let disk = || Disk::read(&self.shared_dir, &all_disks(&self.shared_dir), &self.folder);
+        let info = |is_extended| build_values(&disk().info_values(self.letter, FILE_SYSTEM, is_extended));
         Ok(match code {
-            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO => Control::Done(self.encode_info(false)),
-            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => Control::Done(self.encode_info(true)),
+            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO => Control::Done(info(false)),
+            control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => Control::Done(info(true)),
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_NUMBER_INFO => {
-                Control::Done([self.disk_number().to_le_bytes(), SECTOR_BYTES.to_le_bytes()].concat())
+                Control::Done([disk().number.unwrap_or(0).to_le_bytes(), SECTOR_BYTES.to_le_bytes()].concat())
             }
             control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS => {
                 Control::Done(Value::MultiSz(self.mount_points()).bytes())
@@ -70,46 +75,10 @@ impl DiskInfo {
         })
     }
 
-    fn encode_info(&self, is_extended: bool) -> Vec<u8> {
-        build_values(&self.info_values(is_extended))
-    }
-
-    fn info_values(&self, is_extended: bool) -> Vec<Value> {
-        let (total, free) = space(&self.folder);
-        let raw_value = |syntax, data| Value::Other { syntax, data };
-        let dword = |syntax, number: u32| raw_value(syntax, number.to_le_bytes().to_vec());
-        let mut partition = encode_partition_info(self.letter, self.signature());
-        let mut values = vec![
-            dword(syntax::DISK_SIGNATURE, self.signature()),
-            // Port, path and target are 0, as on a single bus; the LUN is the disk number.
-            dword(syntax::SCSI_ADDRESS, self.disk_number() << 24),
-            dword(syntax::DISK_NUMBER, self.disk_number()),
-        ];
-        if is_extended {
-            partition.extend([total.to_le_bytes(), free.to_le_bytes()].concat());
-            partition.extend([self.disk_number().to_le_bytes(), 1u32.to_le_bytes()].concat());
-            partition.extend(volume_guid(self.signature()));
-            values.push(raw_value(syntax::DISK_SIZE, total.to_le_bytes().to_vec()));
-            values.push(raw_value(syntax::PARTITION_INFO_EX, partition));
-        } else {
-            values.push(raw_value(syntax::PARTITION_INFO, partition));
-        }
-        values
-    }
-
-    fn signature(&self) -> u32 {
-        if self.signature == 0 { default_signature(&self.folder) } else { self.signature }
-    }
-
-    /// This disk's position among the cluster's disks, starting at 1; disk 0 is the computer's own.
-    fn disk_number(&self) -> u32 {
-        all_disks(&self.shared_dir).iter().position(|folder| *folder == self.folder).map_or(1, |index| index as u32 + 1)
-    }
-
     /// The drive letter for Windows programs, if there is one, then the path for native ones.
     fn mount_points(&self) -> Vec<String> {
         let drive = self.letter.map(|letter| format!("{}:\\", letter.to_ascii_uppercase()));
-        drive.into_iter().chain(self.mount_point.iter().map(|path| path.display().to_string())).collect()
+        drive.into_iter().chain([self.mount_point.display().to_string()]).collect()
     }
 
     /// Handles STORAGE_IS_PATH_VALID: succeeds if the path exists on this disk.
@@ -133,7 +102,52 @@ impl DiskInfo {
         let on_drive = letter.and_then(|letter| path.strip_prefix(letter)).and_then(|rest| rest.strip_prefix(':'));
         match on_drive {
             Some(rest) => Some(self.folder.join(rest.replace('\\', "/").trim_start_matches('/'))),
-            None => Some(self.folder.join(Path::new(path).strip_prefix(self.mount_point.as_ref()?).ok()?)),
+            None => Some(self.folder.join(Path::new(path).strip_prefix(&self.mount_point).ok()?)),
+        }
+    }
+}
+
+/// The identifiers that every interface reports for a disk. They follow from its name, so a copy of the cluster has the same.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DiskIdentity {
+    /// What selects it as `DiskPath`.
+    pub name: String,
+    /// What selects it as `DiskIdGuid`, and the GUID of its volume.
+    pub id: Guid,
+    /// What selects it as `DiskSignature`: its name if that is 8 hex digits, otherwise a hash of the name.
+    pub signature: u32,
+}
+
+impl DiskIdentity {
+    /// Does not access the folder.
+    pub(crate) fn of_folder(shared_dir: &Path, folder: &Path) -> DiskIdentity {
+        let path = folder.strip_prefix(environment::disks_dir(shared_dir)).unwrap_or(folder);
+        let name = path.components().collect::<PathBuf>().display().to_string();
+        let signature = match u32::from_str_radix(&name, 16) {
+            Ok(signature) if name.len() == 8 && signature != 0 => signature,
+            _ => cluster_api::digest(cluster_api::DIGEST_BASIS, name.as_bytes()).max(1),
+        };
+        DiskIdentity { id: id_for_name(&name), name, signature }
+    }
+
+    /// The id as `DiskIdGuid` has it.
+    #[must_use]
+    pub fn id_in_braces(&self) -> String {
+        format!("{{{}}}", self.id)
+    }
+
+    /// `\\?\Volume{GUID}\`.
+    #[must_use]
+    pub fn volume_name(&self) -> String {
+        format!(r"{}\", self.device_name(None))
+    }
+
+    /// The name of its partition: the drive, such as `Q:`, or else the volume name without its last backslash.
+    #[must_use]
+    pub fn device_name(&self, letter: Option<char>) -> String {
+        match letter {
+            Some(letter) => format!("{}:", letter.to_ascii_uppercase()),
+            None => format!(r"\\?\Volume{}", self.id_in_braces()),
         }
     }
 }
@@ -141,14 +155,9 @@ impl DiskInfo {
 /// A disk, whether a resource uses it or not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
-    /// As in the responses to control codes; `None` unless it is one of the shared directory's disks.
+    /// Its position among the shared directory's disks, from 1. Any other disk has none, and reports 0 where one is required.
     pub number: Option<u32>,
-    /// What selects it as `DiskPath`.
-    pub name: String,
-    /// What selects it as `DiskIdGuid`. It follows from the name, so a copy of the cluster has the same.
-    pub id: Guid,
-    /// What selects it as `Signature`.
-    pub signature: u32,
+    pub identity: DiskIdentity,
     pub folder: PathBuf,
     /// Its path on whichever node owns it.
     pub volume: PathBuf,
@@ -157,28 +166,53 @@ pub struct Disk {
     pub free_bytes: u64,
 }
 
-/// The disks of the shared directory by number, then those of the `used` folders that lie elsewhere.
-#[must_use]
-pub fn list_disks(shared_dir: &Path, used: &[PathBuf]) -> Vec<Disk> {
-    let disks_dir = environment::disks_dir(shared_dir);
-    let elsewhere: std::collections::BTreeSet<&PathBuf> =
-        used.iter().filter(|folder| !folder.starts_with(&disks_dir)).collect();
-    let numbered = all_disks(shared_dir).into_iter().zip((1..).map(Some));
-    let describe = |(folder, number): (PathBuf, Option<u32>)| {
-        let name = folder.strip_prefix(&disks_dir).unwrap_or(&folder).display().to_string();
-        let (total_bytes, free_bytes) = space(&folder);
+impl Disk {
+    fn read(shared_dir: &Path, numbered: &[PathBuf], folder: &Path) -> Disk {
+        let (total_bytes, free_bytes) = space(folder);
         Disk {
-            number,
-            id: id_for_name(&name),
-            name,
-            signature: default_signature(&folder),
-            volume: NodeMounts::volume(shared_dir, &folder),
-            folder,
+            number: numbered.iter().position(|other| other == folder).map(|index| index as u32 + 1),
+            identity: DiskIdentity::of_folder(shared_dir, folder),
+            folder: folder.to_owned(),
+            volume: NodeMounts::volume(shared_dir, folder),
             total_bytes,
             free_bytes,
         }
-    };
-    numbered.chain(elsewhere.into_iter().map(|folder| (folder.clone(), None))).map(describe).collect()
+    }
+
+    /// The output of STORAGE_GET_DISK_INFO, or of its extended form.
+    #[must_use]
+    pub fn info_values(&self, letter: Option<char>, file_system: &str, is_extended: bool) -> Vec<Value> {
+        let number = self.number.unwrap_or(0);
+        let raw_value = |syntax, data| Value::Other { syntax, data };
+        let dword = |syntax, number: u32| raw_value(syntax, number.to_le_bytes().to_vec());
+        let mut partition = encode_partition_info(&self.identity, letter, file_system);
+        let mut values = vec![
+            dword(syntax::DISK_SIGNATURE, self.identity.signature),
+            // Port, path and target are 0, as on a single bus; the LUN is the disk number.
+            dword(syntax::SCSI_ADDRESS, number << 24),
+            dword(syntax::DISK_NUMBER, number),
+        ];
+        if is_extended {
+            partition.extend([self.total_bytes.to_le_bytes(), self.free_bytes.to_le_bytes()].concat());
+            partition.extend([number.to_le_bytes(), 1u32.to_le_bytes()].concat());
+            partition.extend(encode_guid(self.identity.id));
+            values.push(raw_value(syntax::DISK_SIZE, self.total_bytes.to_le_bytes().to_vec()));
+            values.push(raw_value(syntax::PARTITION_INFO_EX, partition));
+        } else {
+            values.push(raw_value(syntax::PARTITION_INFO, partition));
+        }
+        values
+    }
+}
+
+/// The disks of the shared directory by number, then the other `used` folders. An unused folder that contains disks is not
+/// a disk itself.
+#[must_use]
+pub fn list_disks(shared_dir: &Path, used: &[PathBuf]) -> Vec<Disk> {
+    let numbered = all_disks(shared_dir);
+    let others: BTreeSet<&PathBuf> = used.iter().filter(|folder| !numbered.contains(folder)).collect();
+    let is_disk = |folder: &&PathBuf| used.contains(folder) || !used.iter().any(|disk| disk.starts_with(folder));
+    numbered.iter().filter(is_disk).chain(others).map(|folder| Disk::read(shared_dir, &numbered, folder)).collect()
 }
 
 /// The lowest number that no numbered disk has.
@@ -215,12 +249,10 @@ fn id_for_name(name: &str) -> Guid {
     Guid(name.bytes().fold(OFFSET_BASIS, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)))
 }
 
-/// The folder name of the disk with this `DiskIdGuid`.
-pub(crate) fn folder_name_for_id(shared_dir: &Path, id: &str) -> Option<String> {
-    let id: Guid = id.parse().ok()?;
-    let mut names =
-        all_disks(shared_dir).into_iter().filter_map(|folder| Some(folder.file_name()?.to_str()?.to_owned()));
-    names.find(|name| id_for_name(name) == id)
+/// The name of the first of the shared directory's disks that matches.
+pub(crate) fn find_name(shared_dir: &Path, is_wanted: impl Fn(&DiskIdentity) -> bool) -> Option<String> {
+    let mut disks = all_disks(shared_dir).into_iter().map(|folder| DiskIdentity::of_folder(shared_dir, &folder));
+    disks.find(is_wanted).map(|disk| disk.name)
 }
 
 /// The folders of all of the cluster's disks, used or not. The numbered ones come first, so that they keep their numbers
@@ -232,37 +264,12 @@ fn all_disks(shared_dir: &Path) -> Vec<PathBuf> {
     disks
 }
 
-/// The default signature of a disk: its folder name if that is 8 hex digits, otherwise a hash of its path.
-fn default_signature(folder: &Path) -> u32 {
-    let name = folder.file_name().and_then(|name| name.to_str()).filter(|name| name.len() == 8);
-    let from_name = name.and_then(|name| u32::from_str_radix(name, 16).ok()).filter(|signature| *signature != 0);
-    // FNV-1a.
-    let bytes = folder.as_os_str().as_encoded_bytes().iter();
-    let from_hash =
-        || bytes.fold(0x811C_9DC5, |hash: u32, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193)).max(1);
-    from_name.unwrap_or_else(from_hash)
-}
-
-/// The folder name of the disk with this signature; the signature in hex if no such disk exists.
-pub(crate) fn folder_name_for_signature(shared_dir: &Path, signature: u32) -> String {
-    let disk = all_disks(shared_dir).into_iter().find(|folder| default_signature(folder) == signature);
-    let name = disk.and_then(|folder| folder.file_name()?.to_str().map(str::to_owned));
-    name.unwrap_or_else(|| format!("{signature:08x}"))
-}
-
 /// The cluster's unused disks as a value list: the output of CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS or its
 /// extended form. A Physical Disk selects one by its signature.
 #[must_use]
 pub fn free_disks(shared_dir: &Path, used: &[PathBuf], is_extended: bool) -> Vec<u8> {
-    let free = all_disks(shared_dir).into_iter().filter(|disk| !used.iter().any(|folder| folder.starts_with(disk)));
-    let disks = free.map(|folder| DiskInfo {
-        folder,
-        mount_point: None,
-        signature: 0,
-        letter: None,
-        shared_dir: shared_dir.to_owned(),
-    });
-    build_values(&disks.flat_map(|disk| disk.info_values(is_extended)).collect::<Vec<_>>())
+    let free = list_disks(shared_dir, used).into_iter().filter(|disk| !used.contains(&disk.folder));
+    build_values(&free.flat_map(|disk| disk.info_values(None, FILE_SYSTEM, is_extended)).collect::<Vec<_>>())
 }
 
 fn refuse(code: u32, text: String) -> Result<Control> {
@@ -271,25 +278,22 @@ fn refuse(code: u32, text: String) -> Result<Control> {
 
 /// Encodes CLUS_PARTITION_INFO: flags, device name, label, serial number, maximum name length, file system flags and
 /// name.
-fn encode_partition_info(letter: Option<char>, signature: u32) -> Vec<u8> {
-    let device = match letter {
-        Some(letter) => format!("{}:", letter.to_ascii_uppercase()),
-        None => format!("\\\\?\\Volume{{{signature:08x}-0000-0000-0000-100000000000}}"),
-    };
+fn encode_partition_info(disk: &DiskIdentity, letter: Option<char>, file_system: &str) -> Vec<u8> {
     let mut bytes = PARTITION_FLAGS.to_le_bytes().to_vec();
-    bytes.extend(fixed_wide_string(&device, MAX_PATH));
-    bytes.extend(fixed_wide_string("", MAX_PATH));
-    bytes.extend([signature, MAX_COMPONENT_LENGTH, FILE_SYSTEM_FLAGS].into_iter().flat_map(u32::to_le_bytes));
-    bytes.extend(fixed_wide_string("NTFS", FILE_SYSTEM_NAME_UNITS));
+    bytes.extend(fixed_wide_string(&disk.device_name(letter), MAX_PATH));
+    bytes.extend(fixed_wide_string(&disk.name, MAX_PATH));
+    bytes.extend([disk.signature, MAX_COMPONENT_LENGTH, FILE_SYSTEM_FLAGS].into_iter().flat_map(u32::to_le_bytes));
+    bytes.extend(fixed_wide_string(file_system, FILE_SYSTEM_NAME_UNITS));
     bytes
 }
 
-/// The GUID in the volume name of `encode_partition_info`.
-fn volume_guid(signature: u32) -> [u8; 16] {
-    let mut id = [0; 16];
-    id[..4].copy_from_slice(&signature.to_le_bytes());
-    id[10] = 0x10;
-    id
+/// Encodes a GUID structure, whose first three fields are little-endian.
+fn encode_guid(id: Guid) -> [u8; 16] {
+    let mut bytes = id.0.to_be_bytes();
+    for field in [0..4, 4..6, 6..8] {
+        bytes[field].reverse();
+    }
+    bytes
 }
 
 /// Encodes text as a zero-padded UTF-16 array of `units` code units.
@@ -312,12 +316,11 @@ mod tests {
     use resapi::property_list::parse_values;
 
     fn test_disk(folder: &Path) -> DiskInfo {
-        let disk = folder.join("disks/data");
+        let disk = folder.join("disks/1234abcd");
         std::fs::create_dir_all(disk.join("Bases")).expect("the folder can be written");
         DiskInfo {
             folder: disk,
-            mount_point: Some("/mounts/n1/data".into()),
-            signature: 0x1234_ABCD,
+            mount_point: "/mounts/n1/data".into(),
             letter: Some('q'),
             shared_dir: folder.to_owned(),
         }
@@ -350,6 +353,17 @@ mod tests {
         check(control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX, &[&common[..], &extended].concat());
     }
 
+    /// The expected values are the FNV-1a hashes of "a".
+    #[test]
+    fn identity_depends_only_on_the_name() {
+        for (shared_dir, folder) in [("/lab", "/lab/disks/a"), ("/copy", "/copy/disks/./a/")] {
+            let disk = DiskIdentity::of_folder(Path::new(shared_dir), Path::new(folder));
+            assert_eq!(disk.signature, 0xE40C_292C);
+            assert_eq!(disk.volume_name(), r"\\?\Volume{d228cb69-6f1a-8caf-7891-2b704e4a8964}\");
+            assert_eq!(hex::encode(encode_guid(disk.id)), "69cb28d21a6faf8c78912b704e4a8964");
+        }
+    }
+
     #[test]
     fn available_disk_is_resolved_by_its_signature() {
         let shared = tempfile::tempdir().expect("temp dir");
@@ -378,12 +392,23 @@ mod tests {
             assert_eq!(next_disk_number(shared.path()), number);
             create_numbered_disk(shared.path(), number).expect("the folder can be written");
         }
-        let disks = list_disks(shared.path(), &["/srv/data".into(), shared.path().join("disks/disk2/part")]);
-        let names: Vec<_> = disks[8..].iter().map(|disk| (disk.number, disk.name.as_str())).collect();
-        assert_eq!(names, [(Some(9), "disk9"), (Some(10), "disk10"), (Some(11), "archive"), (None, "/srv/data")]);
+        let disks =
+            list_disks(shared.path(), &[shared.path().join("elsewhere"), shared.path().join("disks/disk2/part")]);
+        let names: Vec<_> = disks[7..].iter().map(|disk| (disk.number, disk.identity.name.as_str())).collect();
+        let elsewhere = shared.path().join("elsewhere").display().to_string();
+        assert_eq!(
+            names,
+            [
+                (Some(9), "disk9"),
+                (Some(10), "disk10"),
+                (Some(11), "archive"),
+                (None, "disk2/part"),
+                (None, elsewhere.as_str())
+            ]
+        );
         let find = |id: String| device::disk_folder(shared.path(), &DiskSelector { id, ..DiskSelector::default() });
-        for disk in &disks[..11] {
-            assert_eq!(find(format!("{{{}}}", disk.id).to_uppercase()).expect("a disk"), disk.folder);
+        for disk in &disks[..10] {
+            assert_eq!(find(disk.identity.id_in_braces().to_uppercase()).expect("a disk"), disk.folder);
         }
         assert_eq!(find(Guid(7).to_string()).expect_err("no disk has it").code, win32::ERROR_FILE_NOT_FOUND);
     }

@@ -283,9 +283,8 @@ impl PhysicalDisk {
         let letter = drive_letter::parse_letter(&settings.drive)?;
         let folder = self.disk_folder()?;
         Ok(DiskInfo {
-            mount_point: Some(self.instance.env.mounts().mount_point(&folder)),
+            mount_point: self.instance.env.mounts().mount_point(&folder),
             folder,
-            signature: settings.selector().signature,
             letter,
             shared_dir: self.instance.env.shared_dir.clone(),
         })

@@ -65,8 +65,7 @@ fn plan_resource(state: &ClusterState, disk: &DiskView, name: Option<String>) ->
     let mut default_names = (1..=u32::MAX).map(|number| format!("Cluster Disk {number}"));
     let name = name.or_else(|| default_names.find(|name| lookup::resource(state, name).is_err())).unwrap_or_default();
     let (id, type_name) = (new_id(), TypeRef::Name(PHYSICAL_DISK.to_owned()));
-    let values = [("DiskPath", &disk.name), ("DiskIdGuid", &disk.id)];
-    let values = values.map(|(name, text)| (name.to_owned(), Some(Value::sz(text)))).into();
+    let values = vec![("DiskPath".to_owned(), Some(Value::sz(&disk.name)))];
     let operations = vec![
         Operation::CreateResource { id, group: group.into(), name, type_name, separate_monitor: false },
         Operation::SetPrivate { object: Object::Resource(id), values },
