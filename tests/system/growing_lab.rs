@@ -335,9 +335,10 @@ fn spare_disk_becomes_a_resource_and_is_available_again() {
 
     let resource = &lab.post_and_wait("/disks/2/resource", Value::Null)["Resource"];
     let fields = ["Name", "OwnerGroup", "ResourceType", "State"].map(|field| json_text(&resource[field]));
-    assert_eq!(fields, ["Cluster Disk 1", "Available Storage", "Physical Disk", "Online"]);
-    assert_eq!(lab.get("/resources/Cluster%20Disk%201/parameters")["DiskIdGuid"]["Value"], disks[1]["Id"]);
-    assert_refused(&lab, "POST", "/disks/DISK2/resource", json!({}), ERROR_OBJECT_ALREADY_EXISTS, "Cluster Disk 1");
+    assert_eq!(fields, ["Cluster Disk 2", "Available Storage", "Physical Disk", "Online"]);
+    assert_eq!(column(&lab.get("/disks"), "ResourceName"), "Cluster Disk 1 Cluster Disk 2 Cluster Disk 3");
+    assert_eq!(lab.get("/resources/Cluster%20Disk%202/parameters")["DiskIdGuid"]["Value"], disks[1]["Id"]);
+    assert_refused(&lab, "POST", "/disks/DISK2/resource", json!({}), ERROR_OBJECT_ALREADY_EXISTS, "Cluster Disk 2");
     assert_refused(&lab, "POST", "/disks/9/resource", json!({}), ERROR_FILE_NOT_FOUND, "no disk '9'");
 
     // The id alone selects a disk, for the resource and for the witness on it.
@@ -350,10 +351,10 @@ fn spare_disk_becomes_a_resource_and_is_available_again() {
     lab.request_ok("PUT", "/quorum", json!({ "QuorumResource": "Q" }));
     let store = test_dir.shared_dir().join("disks/disk3/MSCS");
     eventually(|| format!("the witness is in {}", store.display()), || store.exists());
-    assert_eq!(column(&lab.get("/disks"), "Resource"), "null Cluster Disk 1 Q");
+    assert_eq!(column(&lab.get("/disks"), "Resource"), "null Cluster Disk 2 Q");
 
-    lab.post_and_wait("/resources/Cluster%20Disk%201/offline", Value::Null);
-    lab.request_ok("DELETE", "/resources/Cluster%20Disk%201", Value::Null);
+    lab.post_and_wait("/resources/Cluster%20Disk%202/offline", Value::Null);
+    lab.request_ok("DELETE", "/resources/Cluster%20Disk%202", Value::Null);
     let available = run_cli(&test_dir, &["disk", "list", "--available", "--json"]);
     assert_eq!(column(&serde_json::from_slice(&available.stdout).expect("JSON"), "Name"), "disk1 disk2");
     lab.shutdown();

@@ -53,7 +53,7 @@ await steps.step('a spare disk is attached, and becomes a resource', async () =>
   await page.getByRole('navigation', { name: 'Tabs' }).getByRole('link', { name: 'Disks' }).click();
   await byTestId('attach-disk').click();
   await byTestId('add-disk-disk4').click();
-  await sees('disk-disk4', 'Cluster Disk 1');
+  await sees('disk-disk4', 'Cluster Disk 4');
   await savePicture(page, 'disks');
 });
 

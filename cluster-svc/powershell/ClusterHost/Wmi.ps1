@@ -22,7 +22,7 @@ $Classes = @{
     MSCluster_Network             = { Get-ClusterNetwork -Cluster $Cluster }, { @{} }
     MSCluster_NetworkInterface    = { Get-ClusterNetworkInterface -Cluster $Cluster }, { @{} }
     MSCluster_Disk                = { Get-Json $Cluster '/disks' | Where-Object Resource }, { ConvertTo-DiskMember $_ }
-    MSCluster_AvailableDisk       = { Get-Json $Cluster '/disks' | Where-Object -Not Resource }, { ConvertTo-DiskMember $_ }
+    MSCluster_AvailableDisk       = { Get-Json $Cluster '/disks' | Where-Object -Not Resource }, { (ConvertTo-DiskMember $_) + @{ ResourceName = $_.ResourceName } }
     MSCluster_DiskPartition       = { Get-Json $Cluster '/disks' | Where-Object Resource }, {
         @{
             Path = $_.DeviceName; MountPoints = @($_.VolumePath); VolumeLabel = $_.Name; VolumeGuid = $_.Id.Trim('{', '}'); PartitionNumber = [uint] 1

@@ -32,6 +32,8 @@ pub struct DiskView {
     pub free_space: u64,
     /// The resource that uses it; null while it is available.
     pub resource: Option<String>,
+    /// The name of that resource or, while the disk is available, the name that its resource gets by default.
+    pub resource_name: String,
     /// Absent unless it is a Cluster Shared Volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_volume: Option<SharedVolumeView>,

@@ -22,7 +22,7 @@ pub type JsonProperties = BTreeMap<String, serde_json::Value>;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub struct NewDiskResource {
-    /// The name of the resource; by default `Cluster Disk N`, with the first number that is free.
+    /// The name of the resource; by default the disk's `ResourceName`, which is `Cluster Disk N`.
     pub name: Option<String>,
 }
 

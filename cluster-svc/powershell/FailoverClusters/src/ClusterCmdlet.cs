@@ -269,10 +269,10 @@ public abstract class ClusterCmdlet : PSCmdlet
     protected static string MainName(ClusterGroup group, string name) => group.Equals(name) || group.All<ClusterResource>().Exists(it => it.Equals(name)) ? $"{name} ({group})" : name;
 
     protected static List<ClusterDiskInfo> AvailableDisks(Cluster cluster) => [.. cluster.Connection.Get("/disks").AsArray().Where(it => it["Resource"] == null)
-        .Select(it => new ClusterDiskInfo(cluster, (string)it["Id"], (string)it["Name"], (uint)it["Number"], (ulong?)it["Size"]))];
+        .Select(it => new ClusterDiskInfo(cluster, (string)it["Id"], (string)it["ResourceName"], (uint)it["Number"], (ulong?)it["Size"]))];
 
     protected static ClusterResource AddDisk(ClusterDiskInfo disk) =>
-        disk.Cluster.Open<ClusterResource>(disk.Cluster.Connection.Send("POST", $"/disks/{disk.Number}/resource{WaitQuery(null)}")["Resource"]["Id"]);
+        disk.Cluster.Open<ClusterResource>(disk.Cluster.Connection.Send("POST", $"/disks/{disk.Number}/resource{WaitQuery(null)}", new { disk.Name })["Resource"]["Id"]);
 
     protected ClusterQuorumSettings Quorum() => Api.Get("/quorum") is var quorum
         ? new(Target, Target.Open<ClusterResource>(quorum["QuorumResource"]), (string)quorum["QuorumType"] == "DiskOnly" ? ClusterQuorumType.DiskOnly : ClusterQuorumType.Majority) : null;

@@ -58,8 +58,13 @@ pub(super) async fn list(
 /// `ERROR_NOT_READY` if the shared storage hangs.
 pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result<Vec<DiskView>, Refusal> {
     let shared_dir = backend.shared_dir();
+    let disks = disks_and_users(backend, state).await?;
+    // The available disks get the free names in order, so adding one disk does not change the names of the others.
+    let mut free_names = (1..=u32::MAX)
+        .map(|number| format!("Cluster Disk {number}"))
+        .filter(|name| state.find_resource(name).is_none());
     let mut views = Vec::new();
-    for (disk, user) in disks_and_users(backend, state).await? {
+    for (disk, user) in disks {
         let resource = user.and_then(|id| state.resources.get(&id));
         let shared_volume = resource.and_then(|resource| SharedVolumeView::of_resource(state, resource));
         let drive = user.and_then(|id| state.hive.sz(&Object::Resource(id).parameters_key(), "Drive"));
@@ -67,6 +72,7 @@ pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result
             Some(volume) => (None, SHARED_FILE_SYSTEM, common_path(&shared_dir, &volume.name)),
             None => (drive.and_then(|text| drive_letter(&text).ok()), FILE_SYSTEM, disk.volume),
         };
+        let resource = resource.map(|resource| resource.config.name.clone());
         views.push(DiskView {
             number: disk.number,
             id: disk.identity.id_in_braces(),
@@ -79,7 +85,8 @@ pub(crate) async fn views(backend: &dyn Backend, state: &ClusterState) -> Result
             volume_path: volume_path.display().to_string(),
             size: disk.total_bytes,
             free_space: disk.free_bytes,
-            resource: resource.map(|resource| resource.config.name.clone()),
+            resource_name: resource.clone().or_else(|| free_names.next()).unwrap_or_default(),
+            resource,
             shared_volume,
         });
     }

@@ -8,7 +8,7 @@ use cluster_api::registry::Value;
 use cluster_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef, names};
 use cluster_engine::state::ClusterState;
 use cluster_view::request::NewDiskResource;
-use cluster_view::{ChangeTarget, DiskView, lookup};
+use cluster_view::{ChangeTarget, DiskView};
 
 use crate::requests::available_disks::{self, PHYSICAL_DISK};
 use crate::requests::operations::new_id;
@@ -62,8 +62,7 @@ async fn add(
 fn plan_resource(state: &ClusterState, disk: &DiskView, name: Option<String>) -> Result<ChangePlan, Refusal> {
     let no_group = || Refusal::new(win32::ERROR_GROUP_NOT_FOUND, "The cluster has no group for available storage.");
     let group = state.groups.values().find(|group| group.is_available_storage()).ok_or_else(no_group)?.id;
-    let mut default_names = (1..=u32::MAX).map(|number| format!("Cluster Disk {number}"));
-    let name = name.or_else(|| default_names.find(|name| lookup::resource(state, name).is_err())).unwrap_or_default();
+    let name = name.unwrap_or_else(|| disk.resource_name.clone());
     let (id, type_name) = (new_id(), TypeRef::Name(PHYSICAL_DISK.to_owned()));
     let values = vec![("DiskPath".to_owned(), Some(Value::sz(&disk.name)))];
     let operations = vec![
