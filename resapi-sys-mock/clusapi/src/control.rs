@@ -5,12 +5,12 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::control::fit_output;
+use cluster_api::codes::control::{CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, fit_output};
 use cluster_api::codes::win32::*;
 use cluster_api::rpc::{Id, Kind, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_bytes, read_optional_string, read_string, write_bytes, write_out};
-use resapi_sys_mock::exports;
+use resapi_sys_mock::{exports, wide};
 
 use crate::handles::{self, OpenObject};
 use crate::thread_state;
@@ -58,7 +58,10 @@ unsafe fn send_control(
     // SAFETY: the caller's promise.
     unsafe { write_out(buffers.returned, 0) };
     match object.session.request(&Request::Control { target: target_id, host, code, input, as_user })? {
-        Response::ControlResult { code: ERROR_SUCCESS, output } => {
+        Response::ControlResult { code: ERROR_SUCCESS, mut output } => {
+            if cfg!(windows) && code == CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS {
+                output = windows_mount_points(output);
+            }
             let output = fit_output(code, output, buffers.output_size);
             // SAFETY: the caller's promise.
             unsafe { write_bytes(buffers.output.cast(), buffers.output_size, buffers.returned, &output) }
@@ -71,6 +74,15 @@ unsafe fn send_control(
         }
         _ => Err(RPC_S_CALL_FAILED),
     }
+}
+
+/// Translates the host's paths in a list of mount points. Under Wine, drive Z: is the file system of the host.
+fn windows_mount_points(list: Vec<u8>) -> Vec<u8> {
+    let Some(mut paths) = wide::decode_multi_sz(&list) else { return list };
+    for path in paths.iter_mut().filter(|path| path.starts_with('/')) {
+        *path = format!(r"Z:{}\", path.replace('/', r"\"));
+    }
+    wide::encode_multi_sz(paths.iter().map(String::as_str))
 }
 
 /// Sends a code to the object of a handle.

@@ -44,6 +44,7 @@ fn resource_utilities_work_with_the_built_in_types() {
             groups::set_dependencies(&lab, name, providers);
         }
     }
+    lab.post_and_wait("/resources/Unlettered/online", json!({}));
     // An address is mapped when it first comes online.
     lab.post_and_wait("/resources/Address/online", json!({}));
     let share = test_dir.path().join("witness");

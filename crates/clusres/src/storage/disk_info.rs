@@ -96,14 +96,19 @@ impl DiskInfo {
         }
     }
 
-    /// Maps a path on this disk to a local one. It must start with the drive letter or with the mount point.
+    /// Maps a path on this disk to a local one. It must start with the drive letter, the volume name or the mount point.
     fn resolve_path(&self, path: &str) -> Option<PathBuf> {
-        let letter = self.letter.map(|letter| [letter.to_ascii_lowercase(), letter.to_ascii_uppercase()]);
-        let on_drive = letter.and_then(|letter| path.strip_prefix(letter)).and_then(|rest| rest.strip_prefix(':'));
-        match on_drive {
-            Some(rest) => Some(self.folder.join(rest.replace('\\', "/").trim_start_matches('/'))),
-            None => Some(self.folder.join(Path::new(path).strip_prefix(&self.mount_point).ok()?)),
+        let identity = DiskIdentity::of_folder(&self.shared_dir, &self.folder);
+        let on_drive = |drive: &str| {
+            let (start, rest) = path.split_at_checked(drive.len())?;
+            start.eq_ignore_ascii_case(drive).then(|| rest.replace('\\', "/"))
+        };
+        if let Some(rest) = on_drive(&identity.device_name(self.letter)).or_else(|| on_drive(&identity.volume_name())) {
+            return Some(self.folder.join(rest.trim_start_matches('/')));
         }
+        // Under Wine, drive Z: is the file system of the host.
+        let host_path = PathBuf::from(on_drive("Z:").unwrap_or_else(|| path.to_owned()));
+        Some(self.folder.join(host_path.strip_prefix(&self.mount_point).ok()?))
     }
 }
 
@@ -427,6 +432,7 @@ mod tests {
         check("C:\\Bases", false);
         check("/mounts/n1/data/Bases", true);
         check("/mounts/n2/data/Bases", false);
+        check(r"Z:\mounts\n1\data\Bases", true);
         check("/tmp", false);
         let points = disk.control(control::CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &1u32.to_le_bytes());
         assert_eq!(points.unwrap(), Control::Done([wide("Q:\\"), wide("/mounts/n1/data"), vec![0, 0]].concat()));

@@ -1,16 +1,17 @@
 //! Drive letters for Windows programs of this node: while a Physical Disk with the property `Drive` is online here, its
-//! mount point is that drive in the node's Wine prefix (see docs/guides/resource-types/windows-dlls.md).
+//! mount point is that drive in the node's Wine prefix (see docs/guides/resource-types/windows-dlls.md). Every disk's volume
+//! name is such a drive too.
 //!
 //! A Wine drive is a link in the prefix's `dosdevices`, visible to running programs at once. The prefix may not exist
 //! yet, so the links are also kept in `drives` in the run directory and copied when a Windows program starts.
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use resapi::codes::win32;
 use resapi::{Error, Result};
+use wolfden_os::node_paths::replace_link;
 
 /// The folder in the node's run directory where the links are kept.
 const RUN_DRIVES: &str = "drives";
@@ -30,38 +31,31 @@ pub(crate) fn parse_letter(text: &str) -> Result<Option<char>> {
     })
 }
 
-/// Makes the folder `disk` available under the drive letter.
-pub(crate) fn mount(run_dir: &Path, letter: char, disk: &Path) -> io::Result<()> {
+/// Makes the folder `disk` available under a device name: `Q:` or `\\?\Volume{GUID}`.
+pub(crate) fn mount(run_dir: &Path, device_name: &str, disk: &Path) -> io::Result<()> {
     wolfden_os::private_files::create_dir(&run_dir.join(RUN_DRIVES))?;
-    for link in link_paths(run_dir, letter) {
+    for link in link_paths(run_dir, device_name) {
         if link.parent().is_some_and(Path::is_dir) {
-            remove_link(&link)?;
-            symlink(disk, link)?;
+            replace_link(&link, disk)?;
         }
     }
     Ok(())
 }
 
-/// Removes the drive letter if it points to `disk`.
-pub(crate) fn unmount(run_dir: &Path, letter: char, disk: &Path) {
-    for link in link_paths(run_dir, letter) {
+/// Removes the drive if it points to `disk`.
+pub(crate) fn unmount(run_dir: &Path, device_name: &str, disk: &Path) {
+    for link in link_paths(run_dir, device_name) {
         if fs::read_link(&link).is_ok_and(|target| target == disk) {
             // A link that cannot be removed points to a folder that the node does not own, which is detected there.
-            let _ = remove_link(&link);
+            let _ = fs::remove_file(&link);
         }
     }
 }
 
-fn link_paths(run_dir: &Path, letter: char) -> [PathBuf; 2] {
-    let name = format!("{letter}:");
+fn link_paths(run_dir: &Path, device_name: &str) -> [PathBuf; 2] {
+    // Wine looks up the first component of a path in lower case.
+    let name = device_name.trim_start_matches(r"\\?\").to_ascii_lowercase();
     [run_dir.join(RUN_DRIVES).join(&name), run_dir.with_file_name(PREFIX_DRIVES).join(name)]
-}
-
-fn remove_link(link: &Path) -> io::Result<()> {
-    match fs::remove_file(link) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        Ok(()) | Err(_) => Ok(()),
-    }
 }
 
 #[cfg(test)]
@@ -86,14 +80,14 @@ mod tests {
         let (run, drives) = (folder.path().join("run"), folder.path().join("wine/dosdevices"));
         let disk = folder.path().join("disk");
         fs::create_dir_all(&run).expect("created");
-        mount(&run, 'q', &disk).expect("without a prefix");
+        mount(&run, "Q:", &disk).expect("without a prefix");
         fs::create_dir_all(&drives).expect("created");
-        mount(&run, 'q', &disk).expect("with a prefix, again");
+        mount(&run, "Q:", &disk).expect("with a prefix, again");
         assert_eq!(fs::read_link(drives.join("q:")).expect("a link"), disk);
         assert_eq!(fs::read_link(run.join("drives/q:")).expect("a link"), disk);
-        unmount(&run, 'q', &folder.path().join("another"));
+        unmount(&run, "Q:", &folder.path().join("another"));
         assert!(fs::symlink_metadata(drives.join("q:")).is_ok(), "another disk's letter is not taken away");
-        unmount(&run, 'q', &disk);
+        unmount(&run, "Q:", &disk);
         assert!(
             fs::symlink_metadata(drives.join("q:")).is_err() && fs::symlink_metadata(run.join("drives/q:")).is_err()
         );

@@ -9,6 +9,7 @@ use resapi::{Error, Result};
 use wolfden_os::{private_files, searchable_dirs};
 
 use crate::resource_instance::Instance;
+use crate::storage::disk_info::DiskIdentity;
 use crate::storage::drive_letter;
 
 /// The extension of the file in the run directory that names the mount point, for the monitor after one that crashed.
@@ -22,14 +23,15 @@ pub(crate) struct Volume {
 
 struct Mounted {
     name: String,
-    letter: Option<char>,
+    /// Its device names for Windows programs.
+    drives: Vec<String>,
 }
 
 impl Volume {
     /// For Open. Removes the mount point that an earlier monitor has left behind.
     pub(crate) fn new(instance: &Instance) -> Volume {
         let left_over = fs::read_to_string(instance.run_file(RECORD_EXTENSION)).ok();
-        let mounted = Mutex::new(left_over.map(|name| Mounted { name, letter: None }));
+        let mounted = Mutex::new(left_over.map(|name| Mounted { name, drives: Vec::new() }));
         let volume = Volume { instance: instance.clone(), mounted };
         volume.unmount();
         volume
@@ -60,14 +62,19 @@ impl Volume {
         if !killed.is_empty() {
             log.warning(format_args!("processes {killed:?} of the former owner still used the disk and were killed"));
         }
-        if mounted.replace(Mounted { name: name.clone(), letter }).is_some() {
+        let identity = DiskIdentity::of_folder(&env.shared_dir, device);
+        let mut drives = vec![identity.device_name(None)];
+        if letter.is_some() {
+            drives.push(identity.device_name(letter));
+        }
+        if mounted.replace(Mounted { name: name.clone(), drives: drives.clone() }).is_some() {
             return Ok(());
         }
         private_files::create_dir(&env.run_dir)?;
         private_files::write(&self.instance.run_file(RECORD_EXTENSION), name)?;
         mounts.register_device(self.instance.file_key(), device)?;
-        if let Some(letter) = letter {
-            drive_letter::mount(&env.run_dir, letter, &mount_point)?;
+        for drive in &drives {
+            drive_letter::mount(&env.run_dir, drive, &mount_point)?;
         }
         log.info(format_args!("the disk is mounted at {}", mount_point.display()));
         if let Some(folder) = [&mount_point, device].into_iter().find_map(searchable_dirs::private_ancestor) {
@@ -80,10 +87,10 @@ impl Volume {
     /// Unmounts the volume, if it is mounted, and kills the programs that still use it.
     pub(crate) fn unmount(&self) {
         let mut mounted = self.lock();
-        let Some(Mounted { name, letter }) = mounted.take() else { return };
+        let Some(Mounted { name, drives }) = mounted.take() else { return };
         let Instance { context, env, .. } = &self.instance;
-        if let Some(letter) = letter {
-            drive_letter::unmount(&env.run_dir, letter, &env.mounts().folder().join(&name));
+        for drive in &drives {
+            drive_letter::unmount(&env.run_dir, drive, &env.mounts().folder().join(&name));
         }
         let killed = env.mounts().unmount(&name);
         // A record that stays names a mount point that is not there.
