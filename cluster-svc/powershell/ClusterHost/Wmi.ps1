@@ -16,6 +16,7 @@ $Classes = @{
         $private = [ordered] @{}
         foreach ($property in $_.GetPrivateProperties()) { $private[$property.Name] = $property.Value }
         @{ OwnerGroup = "$($_.OwnerGroup)"; OwnerNode = "$($_.OwnerNode)"; CoreResource = $_.IsCoreResource; PrivateProperties = [pscustomobject] $private } +
+        @{ Characteristics = $_.Characteristics; Flags = [uint] $_.IsCoreResource; ResourceClass = $_.ResourceClass } +
         @{ IsClusterSharedVolume = $_ -is [Microsoft.FailoverClusters.PowerShell.ClusterSharedVolume] } + (Get-TypeMember $_.ResourceType)
     }
     MSCluster_ResourceType        = { Get-ClusterResourceType -Cluster $Cluster }, { @{ DisplayName = $_.DisplayName } + (Get-TypeMember $_) }

@@ -147,8 +147,9 @@ public partial class ClusterResource : ClusterMember
     public uint? PersistentState { get => (uint?)View["PersistentState"] ?? OwnerGroup.PersistentState; set => Set("PersistentState", value); }
     internal bool IsSharedVolume => View["SharedVolume"] != null;
     public bool IsCoreResource => (bool)View["Core"];
-    public bool IsStorageClassResource => Control(GetClassInfo) == 1;
-    public bool IsNetworkClassResource => Control(GetClassInfo) == 2;
+    public uint? ResourceClass => Control(GetClassInfo);
+    public bool IsStorageClassResource => ResourceClass == 1;
+    public bool IsNetworkClassResource => ResourceClass == 2;
     public uint? Characteristics => Control(GetCharacteristics);
     public bool MaintenanceMode => GetPrivateProperties().Exists(it => it.Name == "MaintenanceMode" && it.Value is uint and not 0u);
 

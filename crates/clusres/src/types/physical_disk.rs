@@ -24,7 +24,8 @@ use std::time::Duration;
 use cluster_api::Guid;
 use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::control::{
-    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
+    CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE,
+    CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
 use resapi::codes::{events, win32};
 use resapi::{Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value, Worker};
@@ -42,6 +43,9 @@ use crate::storage::volume::Volume;
 
 /// How long the disk may take to answer.
 const IO_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// CLUS_CHAR_QUORUM, CLUS_CHAR_BROADCAST_DELETE and CLUS_CHAR_MONITOR_REATTACH, as on Windows Server 2012 R2.
+const CHARACTERISTICS: u32 = 0x1 | 0x20 | 0x800;
 
 /// A Physical Disk resource.
 pub struct PhysicalDisk {
@@ -187,6 +191,7 @@ impl ResourceType for PhysicalDisk {
     fn resource_control(&self, running: Option<&mut ()>, code: u32, input: &[u8], _: &Context) -> Result<Control> {
         let is_online = running.is_some();
         match code {
+            CLUSCTL_RESOURCE_GET_CHARACTERISTICS => Ok(Control::Done(CHARACTERISTICS.to_le_bytes().to_vec())),
             CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE => {
                 self.set_maintenance_mode(input, is_online).map(|()| Control::done())
             }
