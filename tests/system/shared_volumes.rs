@@ -91,7 +91,19 @@ fn volume_is_forecast_exported_and_kept_across_a_restart() {
         cluster apply shared.toml --wait
         eventually shows 'n2 +Direct' cluster disk list
 
-        cluster group rename Volume1 Logs
+        # The first name belongs to a role.
+        root=lab/shared/mounts/n2/ClusterStorage
+        eventually test -e $root/Volume1
+        mv $root/Volume1 $root/Clock
+        eventually grep -rqs --include='*.log' "could not be renamed to 'Clock'" lab/n2
+        eventually test -e $root/Volume1 -a ! -L $root/Clock
+        mv $root/Volume1 $root/Tables
+        eventually test -e lab/shared/mounts/n3/ClusterStorage/Tables/ticks
+        eventually test -e lab/shared/ClusterStorage/Tables -a ! -L lab/shared/ClusterStorage/Volume1
+        mv lab/shared/ClusterStorage/Tables lab/shared/ClusterStorage/Backups
+        eventually shows 'Backups .* n2 +Direct' cluster disk list
+
+        cluster group rename Backups Logs
         cluster group params Logs RedirectedAccess=1
         cluster down
         cluster up --dir lab --detach

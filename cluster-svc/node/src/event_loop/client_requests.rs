@@ -11,6 +11,7 @@ use resmon::protocol::{RequestId, ToMonitor};
 use resmon_client::registry_calls;
 use tokio::sync::{mpsc, oneshot};
 
+use super::shared_volumes::VolumeRename;
 use super::{Input, Node, Phase};
 use crate::node_handle::NodeStoppedError;
 use crate::wine::host_selection::MonitorHost;
@@ -23,6 +24,7 @@ pub(super) enum ReplyTo {
     Client(oneshot::Sender<Result<CommandOutput, RequestError>>),
     /// The node itself has made the command, and nothing depends on its outcome.
     Discard,
+    VolumeRename(VolumeRename),
     Registry {
         monitor: MonitorHost,
         incarnation: u64,
@@ -94,6 +96,7 @@ impl Node {
                 let _ = response.send(result);
             }
             Some(ReplyTo::Discard) => {}
+            Some(ReplyTo::VolumeRename(rename)) => self.on_volume_rename_answered(&rename, result.err()),
             Some(ReplyTo::Registry { monitor, incarnation, request, created }) => {
                 let response = registry_calls::write_response(result, created);
                 self.parts.monitors.send(monitor, incarnation, ToMonitor::RegistryResponse { request, response });

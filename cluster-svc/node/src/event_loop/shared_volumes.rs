@@ -2,19 +2,22 @@
 //!
 //! A node that is frozen or has crashed cannot unmount, so the leader does that for every node that it has fenced. The
 //! leader also maintains the paths that are common to all nodes.
+//!
+//! When a user renames a volume's folder, the node that maintains the folder asks the cluster to rename the volume.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clusres::storage::device::{self, DiskSelector, StoragePath};
-use clusres::storage::shared_volumes::{self, Volumes};
-use cluster_api::Time;
+use clusres::storage::shared_volumes::{self, VolumeLinks, Volumes};
 use cluster_api::object::Object;
+use cluster_api::{Guid, Level, Operation, RequestError, Time};
 use cluster_engine::state::NodeState;
-use cluster_engine::{Engine, Event};
+use cluster_engine::{Component, Engine, Event, Notice};
 
 use super::Node;
+use super::client_requests::ReplyTo;
 use super::storage_watch::{Prober, StorageReport};
 
 /// The state of the thread that changes the mount points.
@@ -28,14 +31,36 @@ pub(super) struct VolumeMounter {
     /// The engine wants mount points that do not exist yet.
     is_behind: bool,
     last_error: Option<String>,
+    /// The renames that the cluster has not answered yet, oldest first. The folders keep their new names meanwhile.
+    pending_renames: Vec<VolumeRename>,
 }
 
 #[derive(Clone, Default, PartialEq, Eq)]
 struct MountPlan {
-    /// Every volume by its name, with its disk if this node may use it.
-    volumes: BTreeMap<String, Option<DiskSelector>>,
+    /// Every volume, by the id of its group.
+    volumes: BTreeMap<Guid, PlannedVolume>,
     /// On the leader, the nodes that must not have any volume.
     fenced_nodes: Option<Vec<String>>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct PlannedVolume {
+    name: String,
+    /// `None` unless this node may use the volume.
+    disk: Option<DiskSelector>,
+}
+
+/// A new name that a user has given to the folder of a volume.
+#[derive(Clone, PartialEq, Eq)]
+pub struct VolumeRename {
+    group: Guid,
+    name: String,
+}
+
+impl PlannedVolume {
+    fn device(&self, shared_dir: &Path) -> Option<PathBuf> {
+        device::disk_folder(shared_dir, self.disk.as_ref()?).ok()
+    }
 }
 
 impl VolumeMounter {
@@ -48,27 +73,60 @@ impl VolumeMounter {
 impl MountPlan {
     fn new(engine: &Engine, now: Time, leads: bool) -> MountPlan {
         let state = engine.state();
-        let mut volumes: BTreeMap<_, _> =
-            state.shared_volumes().map(|volume| (volume.group.config.name.clone(), None)).collect();
+        let mut volumes = BTreeMap::new();
+        for volume in state.shared_volumes() {
+            volumes.insert(volume.group.id, PlannedVolume { name: volume.group.config.name.clone(), disk: None });
+        }
         for volume in engine.accessible_volumes(now) {
             let values = state.hive.values(&Object::Resource(volume.disk.id).parameters_key());
             let disk =
                 DiskSelector::read(|name| values.sz(name).unwrap_or_default(), |name| values.dword(name).unwrap_or(0));
-            volumes.insert(volume.group.config.name.clone(), Some(disk));
+            volumes.entry(volume.group.id).and_modify(|planned| planned.disk = Some(disk));
         }
         let down = state.nodes.values().filter(|node| node.state == NodeState::Down);
         let fenced = down.filter(|node| node.fenced).map(|node| node.config.name.clone());
         MountPlan { volumes, fenced_nodes: leads.then(|| fenced.collect()) }
     }
 
-    fn carry_out(self, shared_dir: &Path, node: &str) -> io::Result<()> {
-        let find = |disk: DiskSelector| device::disk_folder(shared_dir, &disk).ok();
-        let volumes: Volumes = self.volumes.into_iter().map(|(name, disk)| (name, disk.and_then(find))).collect();
+    /// Finds the folders that were renamed after this plan was carried out.
+    fn find_renames(&self, shared_dir: &Path, own: &VolumeLinks, common: &VolumeLinks) -> Vec<VolumeRename> {
+        let mut renames = Vec::new();
+        for (group, volume) in &self.volumes {
+            let Some(device) = volume.device(shared_dir) else { continue };
+            let mut name = own.new_name(&volume.name, &device);
+            if name.is_none() && self.fenced_nodes.is_some() {
+                name = common.new_name(&volume.name, &device);
+            }
+            renames.extend(name.map(|name| VolumeRename { group: *group, name }));
+        }
+        // One volume may take the name that another has just given up.
+        renames.sort_by_key(|rename| self.has_name(&rename.name));
+        renames
+    }
+
+    /// Uses the new names, except where two volumes would share a folder. The cluster refuses those.
+    fn rename(&mut self, renames: &[VolumeRename]) {
+        for VolumeRename { group, name } in renames {
+            if !self.has_name(name)
+                && let Some(volume) = self.volumes.get_mut(group)
+            {
+                volume.name.clone_from(name);
+            }
+        }
+    }
+
+    fn has_name(&self, name: &str) -> bool {
+        self.volumes.values().any(|volume| volume.name == name)
+    }
+
+    fn carry_out(self, shared_dir: &Path, node: &str, own: VolumeLinks, common: VolumeLinks) -> io::Result<()> {
+        let volumes: Volumes =
+            self.volumes.values().map(|volume| (volume.name.clone(), volume.device(shared_dir))).collect();
         if let Some(fenced_nodes) = &self.fenced_nodes {
             fenced_nodes.iter().try_for_each(|fenced| shared_volumes::fence(shared_dir, fenced, &volumes))?;
-            shared_volumes::publish(shared_dir, &volumes)?;
+            common.update(&volumes)?;
         }
-        shared_volumes::mount(shared_dir, node, &volumes)
+        shared_volumes::mount(own, node, &volumes)
     }
 }
 
@@ -86,20 +144,21 @@ impl Node {
         if mounter.inputs == inputs {
             return;
         }
-        let plan = MountPlan::new(engine, now, leads);
+        let mut plan = MountPlan::new(engine, now, leads);
+        plan.rename(&mounter.pending_renames);
         if plan != mounter.plan {
             mounter.is_behind = true;
             // Its report brings us back here.
             if mounter.worker.is_pending() {
                 return;
             }
-            mounter.plan = plan.clone();
-            self.start_mounting(plan);
+            self.start_mounting(plan.clone());
+            self.volumes.plan = plan;
         }
         self.volumes.inputs = inputs;
     }
 
-    /// Checks the storage path, and repairs mount points that somebody has removed.
+    /// Checks the storage path, looks for renamed folders, and repairs mount points that somebody has removed.
     pub(super) fn on_volume_tick(&mut self) {
         self.volumes.worker.tick();
         if !self.volumes.plan.volumes.is_empty() && !self.volumes.worker.is_pending() {
@@ -110,23 +169,54 @@ impl Node {
         }
     }
 
-    fn start_mounting(&mut self, plan: MountPlan) {
+    fn start_mounting(&mut self, mut plan: MountPlan) {
+        // A folder that a failed update has left under its old name must not pass for a rename. Neither must a change
+        // that the next leader has made to the common paths.
+        let mut previous =
+            if self.volumes.last_error.is_none() { self.volumes.plan.clone() } else { MountPlan::default() };
+        if plan.fenced_nodes.is_none() {
+            previous.fenced_nodes = None;
+        }
         let metadata = self.parts.metadata.clone();
         let path = StoragePath::for_node(&self.parts.directory.join("run"));
         let work = move || {
-            let error = plan.carry_out(&metadata.shared_dir, &metadata.name).err().map(|error| error.to_string());
-            StorageReport::Volumes { is_cut: path.is_broken(), error }
+            let shared_dir = &metadata.shared_dir;
+            let own = VolumeLinks::of_node(shared_dir, &metadata.name);
+            let common = VolumeLinks::common(shared_dir);
+            let renames = previous.find_renames(shared_dir, &own, &common);
+            plan.rename(&renames);
+            let error = plan.carry_out(shared_dir, &metadata.name, own, common).err().map(|error| error.to_string());
+            StorageReport::Volumes { is_cut: path.is_broken(), error, renames }
         };
         self.volumes.worker.start(&self.parts.inbox, Box::new(work));
     }
 
-    pub(super) fn on_volumes_mounted(&mut self, is_cut: bool, error: Option<String>) {
+    pub(super) fn on_volumes_mounted(&mut self, is_cut: bool, error: Option<String>, renames: Vec<VolumeRename>) {
         self.volumes.worker.finish();
         self.volumes.is_behind = false;
         if let Some(text) = error.as_ref().filter(|_| error != self.volumes.last_error) {
             self.parts.log.error("DCM", format!("the mount points of shared volumes cannot be updated: {text}"));
         }
         self.volumes.last_error = error;
+        self.volumes.plan.rename(&renames);
+        for rename in renames {
+            let operation = Operation::Rename { object: Object::Group(rename.group), name: rename.name.clone() };
+            self.volumes.pending_renames.push(rename.clone());
+            self.submit(operation.into(), ReplyTo::VolumeRename(rename));
+        }
         self.step(Event::StoragePath { is_cut });
+    }
+
+    /// From now on the folder follows the cluster's name for the volume again.
+    pub(super) fn on_volume_rename_answered(&mut self, rename: &VolumeRename, error: Option<RequestError>) {
+        self.volumes.pending_renames.retain(|pending| pending != rename);
+        self.volumes.inputs = None;
+        if let Some(error) = error {
+            let text = format!(
+                "A shared volume could not be renamed to '{}', so its folder was renamed back. {error}",
+                rename.name
+            );
+            self.emit_notice(Notice::new(self.parts.clock.wall_time(), Level::Warning, Component::Rcm, text).into());
+        }
     }
 }

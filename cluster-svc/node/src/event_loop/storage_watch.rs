@@ -11,6 +11,7 @@ use cluster_engine::replica::VoterId;
 use cluster_engine::{Component, DeviceRecord, Event, Notice, Reach, ReachReport, ReachReports};
 use tokio::sync::mpsc;
 
+use super::shared_volumes::VolumeRename;
 use super::{Input, Node};
 use crate::witness::{Location, Observation};
 
@@ -40,7 +41,7 @@ pub enum StorageReport {
         observation: Result<Observation, String>,
     },
     /// The mount points of shared volumes have been updated.
-    Volumes { is_cut: bool, error: Option<String> },
+    Volumes { is_cut: bool, error: Option<String>, renames: Vec<VolumeRename> },
 }
 
 /// What this node knows of shared storage.
@@ -202,8 +203,8 @@ impl Node {
     }
 
     pub(super) fn on_storage_report(&mut self, report: StorageReport) {
-        if let StorageReport::Volumes { is_cut, error } = report {
-            return self.on_volumes_mounted(is_cut, error);
+        if let StorageReport::Volumes { is_cut, error, renames } = report {
+            return self.on_volumes_mounted(is_cut, error, renames);
         }
         let StorageReport::Witness { voter, host, observation } = report else {
             if self.storage.shared_dir.finish() {

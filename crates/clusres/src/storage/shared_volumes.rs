@@ -32,20 +32,82 @@ fn folder_name(volume: &str) -> String {
     if volume.starts_with('.') || volume.contains(['/', '%']) { encode_file_name(volume) } else { volume.to_owned() }
 }
 
-/// Makes the common paths match `volumes`.
-///
-/// # Errors
-/// Those of the file system.
-pub fn publish(shared_dir: &Path, volumes: &Volumes) -> io::Result<()> {
-    update_links(shared_dir, &shared_dir.join(ROOT), volumes)
+/// The links in a `ClusterStorage` folder at one moment. An update touches only the links that were wrong at that moment, so
+/// it does not undo a rename that happened since.
+pub struct VolumeLinks {
+    shared_dir: PathBuf,
+    root: PathBuf,
+    /// The target of each link; `None` if the link disappeared while the folder was read.
+    targets: BTreeMap<PathBuf, Option<PathBuf>>,
+}
+
+impl VolumeLinks {
+    /// Reads the paths that are the same for all nodes.
+    #[must_use]
+    pub fn common(shared_dir: &Path) -> VolumeLinks {
+        VolumeLinks::read(shared_dir, shared_dir.join(ROOT))
+    }
+
+    /// Reads the mount points of a node.
+    #[must_use]
+    pub fn of_node(shared_dir: &Path, node: &str) -> VolumeLinks {
+        VolumeLinks::read(shared_dir, NodeMounts::for_node(shared_dir, node).folder().join(ROOT))
+    }
+
+    /// The name to which a user has renamed the folder of a mounted volume.
+    #[must_use]
+    pub fn new_name(&self, volume: &str, device: &Path) -> Option<String> {
+        let target = Some(self.link_target(device));
+        if self.targets.get(&self.root.join(folder_name(volume))) == Some(&target) {
+            return None;
+        }
+        let (link, _) = self.targets.iter().find(|(_, found)| **found == target)?;
+        // A name with a leading dot is a temporary link of `replace_link`.
+        link.file_name()?.to_str().filter(|name| !name.starts_with('.')).map(str::to_owned)
+    }
+
+    /// Makes the links match `volumes`.
+    ///
+    /// # Errors
+    /// Those of the file system.
+    pub fn update(mut self, volumes: &Volumes) -> io::Result<()> {
+        for (name, device) in volumes {
+            let link = self.root.join(folder_name(name));
+            let target = device.as_ref().map_or_else(|| PathBuf::from(UNAVAILABLE), |device| self.link_target(device));
+            if self.targets.remove(&link).is_some_and(|found| found.is_none_or(|found| found == target)) {
+                continue;
+            }
+            if !link.is_symlink() && link.exists() {
+                // A program has created it before the volume existed.
+                fs::rename(&link, link.with_extension(format!("stray-{}", wolfden_os::random::token())))?;
+            }
+            replace_link(&link, &target)?;
+        }
+        NodeMounts::remove_links(self.targets.into_keys().collect());
+        Ok(())
+    }
+
+    fn read(shared_dir: &Path, root: PathBuf) -> VolumeLinks {
+        let entries = fs::read_dir(&root).into_iter().flatten().flatten();
+        let links = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_symlink()));
+        let targets = links.map(|link| (link.path(), fs::read_link(link.path()).ok())).collect();
+        VolumeLinks { shared_dir: shared_dir.to_owned(), root, targets }
+    }
+
+    /// Links are relative inside the shared folder, so that the copy of a lab does not lead to the original.
+    fn link_target(&self, device: &Path) -> PathBuf {
+        let root = self.root.strip_prefix(&self.shared_dir).unwrap_or(&self.root);
+        let to_shared_dir: PathBuf = root.components().map(|_| "..").collect();
+        device.strip_prefix(&self.shared_dir).map_or_else(|_| device.to_owned(), |path| to_shared_dir.join(path))
+    }
 }
 
 /// Makes a node's mount points match `volumes`, and kills its programs that have files open on a volume that it loses.
 ///
 /// # Errors
 /// Those of the file system.
-pub fn mount(shared_dir: &Path, node: &str, volumes: &Volumes) -> io::Result<()> {
-    update_node(shared_dir, node, volumes, Scope::Guarded)
+pub fn mount(links: VolumeLinks, node: &str, volumes: &Volumes) -> io::Result<()> {
+    update_node(links, node, volumes, Scope::Guarded)
 }
 
 /// Takes all volumes from a node that may be unable to give them up itself. No process of it keeps a file open on one.
@@ -53,7 +115,8 @@ pub fn mount(shared_dir: &Path, node: &str, volumes: &Volumes) -> io::Result<()>
 /// # Errors
 /// Those of the file system.
 pub fn fence(shared_dir: &Path, node: &str, volumes: &Volumes) -> io::Result<()> {
-    update_node(shared_dir, node, &volumes.keys().map(|name| (name.clone(), None)).collect(), Scope::All)
+    let links = VolumeLinks::of_node(shared_dir, node);
+    update_node(links, node, &volumes.keys().map(|name| (name.clone(), None)).collect(), Scope::All)
 }
 
 /// The canonical paths of the devices that are mounted as shared volumes in a node's folder of mount points.
@@ -61,10 +124,10 @@ pub(super) fn mounted_devices(mount_dir: &Path) -> Vec<PathBuf> {
     links_in(&mount_dir.join(ROOT)).iter().filter_map(|link| link.canonicalize().ok()).collect()
 }
 
-fn update_node(shared_dir: &Path, node: &str, volumes: &Volumes, scope: Scope) -> io::Result<()> {
-    let mount_dir = NodeMounts::for_node(shared_dir, node).folder();
+fn update_node(links: VolumeLinks, node: &str, volumes: &Volumes, scope: Scope) -> io::Result<()> {
+    let mount_dir = NodeMounts::for_node(&links.shared_dir, node).folder();
     let before = mounted_devices(&mount_dir);
-    let result = update_links(shared_dir, &mount_dir.join(ROOT), volumes);
+    let result = links.update(volumes);
     for device in before {
         // This spares the users of a device that is still mounted.
         open_files::kill_users(&device, &mount_dir, scope);
@@ -72,25 +135,23 @@ fn update_node(shared_dir: &Path, node: &str, volumes: &Volumes, scope: Scope) -
     result
 }
 
-fn update_links(shared_dir: &Path, root: &Path, volumes: &Volumes) -> io::Result<()> {
-    // Links are relative inside the shared folder, so that the copy of a lab does not lead to the original.
-    let to_shared_dir: PathBuf = root.strip_prefix(shared_dir).unwrap_or(root).components().map(|_| "..").collect();
-    let mut obsolete = links_in(root);
-    for (name, device) in volumes {
-        let link = root.join(folder_name(name));
-        obsolete.retain(|other| *other != link);
-        if !link.is_symlink() && link.exists() {
-            // A program has created it before the volume existed.
-            fs::rename(&link, link.with_extension(format!("stray-{}", wolfden_os::random::token())))?;
-        }
-        let target = match device {
-            Some(device) => {
-                device.strip_prefix(shared_dir).map_or_else(|_| device.clone(), |path| to_shared_dir.join(path))
-            }
-            None => PathBuf::from(UNAVAILABLE),
-        };
-        replace_link(&link, &target)?;
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rename_during_an_update_is_found_by_the_next_update() -> io::Result<()> {
+        let shared = tempfile::tempdir()?;
+        let device = shared.path().join("disks/data");
+        let volumes = Volumes::from([("Volume1".to_owned(), Some(device.clone()))]);
+        let read = || VolumeLinks::common(shared.path());
+        read().update(&volumes)?;
+
+        let links = read();
+        assert_eq!(links.new_name("Volume1", &device), None);
+        fs::rename(common_path(shared.path(), "Volume1"), common_path(shared.path(), "SQL Logs"))?;
+        links.update(&volumes)?;
+        assert_eq!(read().new_name("Volume1", &device).as_deref(), Some("SQL Logs"));
+        Ok(())
     }
-    NodeMounts::remove_links(obsolete);
-    Ok(())
 }
