@@ -514,6 +514,8 @@ partial class GetClusterParameterCommand
         var cluster = Target;
         var of = Input as ClusterObject ?? cluster;
         var all = of.GetPrivateProperties();
+        // Scripts written for Windows parse the signature as hexadecimal text.
+        if (all.Find(it => it.Name == "DiskSignature") is { Value: uint number } signature) signature.Value = $"0x{number:X}";
         foreach (var name in Name ?? [])
             Attempt(() => all.FindAll(it => Matches(name, it.Name)) is var found && (found.Count > 0 || name.Contains('*')) ? found : throw NotFound($"'{of}' has no parameter '{name}'."));
         return Name == null ? all : null;
