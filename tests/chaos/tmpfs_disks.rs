@@ -8,8 +8,8 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-/// The size of a disk: enough for the store and the logs of a long run.
-const DISK_MIB: u32 = 256;
+/// The size of a disk: enough for a Wine prefix, the store and the logs of a long run.
+const DISK_MIB: u32 = 400;
 /// Chunk size for filling a disk.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The file that fills a disk.

@@ -241,17 +241,14 @@ fn demo_works_as_process_one_with_a_noexec_temporary_folder() {
 
 #[requires(namespaces, ip, wine, mingw)]
 #[test]
-fn wine_works_on_a_small_file_system_without_a_locale_and_after_its_cache_is_lost() {
+fn wine_works_on_a_small_file_system_without_a_locale() {
     let _ = windows::build_dir();
     run(&[r#"
         unset LANG LC_ALL LC_CTYPE
         mkdir small Büro
         echo found >Büro/file
-        mount -t tmpfs -o size=200m,mode=700 none small
-        for _ in first second; do
-            cluster up --dir small/lab --nodes 1 --detach
-            shows found cluster wine run "$PWD/small/lab/n1/run" cmd.exe /c type "Z:${PWD//\//\\}\\Büro\\file"
-            cluster down
-            ln -sfn /deleted small/lab/n1/wine/template
-        done"#]);
+        mount -t tmpfs -o size=300m,mode=700 none small
+        cluster up --dir small/lab --nodes 1 --detach
+        shows found cluster wine run "$PWD/small/lab/n1/run" cmd.exe /c type "Z:${PWD//\//\\}\\Büro\\file"
+        cluster down"#]);
 }

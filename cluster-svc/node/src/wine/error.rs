@@ -50,8 +50,6 @@ pub enum WineError {
     CompatFile { path: PathBuf, error: io::Error },
     #[error("the Wine prefix {prefix} cannot be made: {error}")]
     CopyPrefix { prefix: PathBuf, error: io::Error },
-    #[error("the Wine prefix {prefix} cannot be put in place: {error}")]
-    RenamePrefix { prefix: PathBuf, error: io::Error },
     #[error("the environment variable {0} is not set; the Cluster service sets it")]
     VariableNotSet(&'static str),
     #[error("{SUBCOMMAND} run needs the run directory of a node and a program")]

@@ -18,6 +18,7 @@
 //!
 //! Facts about Wine that this rests on are in docs/internals/wine.md.
 
+mod debug_sections;
 pub mod error;
 pub mod host_selection;
 pub(crate) mod installation;

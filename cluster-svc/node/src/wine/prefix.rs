@@ -1,10 +1,11 @@
 //! A node's Wine prefix: its own registry and drive C:.
 //!
 //! Wine takes some seconds and hundreds of megabytes to make one. So the first node of this user that needs one makes a
-//! template in the user's cache directory, once per version of Wine, and each node gets a copy of it: the registry as
-//! separate files, Wine's DLLs as hard links, or as symbolic links from another file system.
-//! A prefix is renamed into place
-//! atomically; it belongs to its node permanently and is never replaced (a program may have been installed in it).
+//! template in the user's cache directory, once per version of Wine, and each node gets a copy of it. A prefix shares
+//! no file except [`CLUSTER_LIBRARIES`], because an installer may overwrite the files on its drive.
+//!
+//! Drive C: may be older than the rest of the prefix, because PowerShell uses it without Wine (`SystemDrive.ps1` in the
+//! module ClusterHost). The template therefore only adds what is missing, and a prefix is never replaced.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -18,15 +19,11 @@ use wolfden_os::{atomic_files, node_paths, private_files};
 
 use super::error::WineError;
 use super::installation::{self, Installation};
-use super::stub_programs;
+use super::{debug_sections, stub_programs};
 
 /// Changes when templates are made differently.
-const TEMPLATE_VERSION: u32 = 2;
+const TEMPLATE_VERSION: u32 = 3;
 
-/// The link from a prefix to its template, through which the symbolic links to single files lead.
-const TEMPLATE_LINK: &str = "template";
-/// The large files of Wine that nothing writes to.
-const SHARED_EXTENSIONS: [&str; 6] = ["dll", "drv", "msstyles", "nls", "ocx", "sys"];
 /// Files that older versions of Wine lack; our builds are installed instead.
 const COMPAT_FILES: [&str; 2] = ["bcryptprimitives.dll", "timeout.exe"];
 
@@ -39,9 +36,11 @@ pub(crate) const CLUSTER_DIR: &str = "drive_c/windows/Cluster";
 /// Where the Physical Disk type notes drive letters, in the run directory.
 const DRIVES_DIR: &str = "drives";
 
-/// Our files that every prefix has, each with its folder. They replace Wine's empty ones.
-const CLUSTER_FILES: [(&str, &str); 3] =
-    [(SYSTEM_DIR, "clusapi.dll"), (SYSTEM_DIR, "resutils.dll"), (CLUSTER_DIR, "clussvc.exe")];
+/// The libraries that replace Wine's stubs in System32. They are links to the files that the monitor has loaded, because
+/// Wine would load a copy separately, and the copy would not know the monitor's handles.
+const CLUSTER_LIBRARIES: [&str; 2] = ["clusapi.dll", "resutils.dll"];
+/// The program that represents the Cluster service in [`CLUSTER_DIR`].
+const SERVICE_PROGRAM: &str = "clussvc.exe";
 
 /// The library of the host that answers for the names of the cluster (resmon/windows/resolver.c), and the files that it reads.
 const RESOLVER: &str = "libwolfden_resolver.so";
@@ -56,33 +55,32 @@ pub(super) const ENDPOINT_FILE: &str = "drive_c/windows/Cluster/endpoint.txt";
 /// # Errors
 /// When Wine is too old or fails to initialize a prefix, or on a file system error.
 pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
+    let io_error = |error| WineError::directory(prefix, error);
+    // A monitor and an application may want it at the same moment.
+    let lock = OpenOptions::new().write(true).create(true).truncate(false).open(prefix.with_extension("lock"));
+    let lock = lock.map_err(io_error)?;
+    lock_exclusive(&lock).map_err(io_error)?;
+
     create_if_missing(prefix, installation)?;
-    restore_template(prefix, installation)?;
-    stub_programs::replace(prefix, &installation.windows_dir).map_err(|error| WineError::directory(prefix, error))?;
-    link_cluster_files(prefix, &installation.windows_dir).map_err(|error| WineError::directory(prefix, error))
+    stub_programs::replace(prefix, &installation.windows_dir).map_err(io_error)?;
+    install_cluster_files(prefix, &installation.windows_dir).map_err(io_error)
 }
 
-/// Creates the template again if the cache has been cleared, or was in a container that no longer exists.
-fn restore_template(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
-    let library = prefix.join(SYSTEM_DIR).join("kernel32.dll");
-    if !library.is_symlink() || library.exists() {
-        return Ok(());
-    }
-    let template = ensure_template(&templates_dir(prefix), installation)?;
-    node_paths::replace_link(&prefix.join(TEMPLATE_LINK), &template)
-        .map_err(|error| WineError::directory(prefix, error))
-}
-
-/// Symbolic links follow an update of Wolfden, and Wine loads a DLL once, under whichever of the two paths.
-fn link_cluster_files(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
-    for (folder, name) in CLUSTER_FILES {
-        let (link, target) = (prefix.join(folder).join(name), std::path::absolute(windows_dir.join(name))?);
-        if fs::read_link(&link).is_ok_and(|current| current == target) {
-            continue;
+/// Replaces the files that differ from those of the installation, as they do after an update of Wolfden.
+fn install_cluster_files(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
+    for name in CLUSTER_LIBRARIES {
+        let (link, target) = (prefix.join(SYSTEM_DIR).join(name), std::path::absolute(windows_dir.join(name))?);
+        if !fs::read_link(&link).is_ok_and(|current| current == target) {
+            let staging = link.with_extension(wolfden_os::random::token());
+            std::os::unix::fs::symlink(target, &staging)?;
+            fs::rename(staging, link)?;
         }
-        let staging = link.with_extension(wolfden_os::random::token());
-        std::os::unix::fs::symlink(target, &staging)?;
-        fs::rename(staging, link)?;
+    }
+
+    let content = fs::read(windows_dir.join(SERVICE_PROGRAM))?;
+    let copy = prefix.join(CLUSTER_DIR).join(SERVICE_PROGRAM);
+    if !fs::read(&copy).is_ok_and(|current| current == content) {
+        atomic_files::replace_without_sync(&copy, &content)?;
     }
     Ok(())
 }
@@ -116,24 +114,9 @@ fn create_if_missing(prefix: &Path, installation: &Installation) -> Result<(), W
     if prefix.join(REGISTRY_FILE).is_file() {
         return Ok(());
     }
-    let io_error = |error| WineError::directory(prefix, error);
-    // A monitor and an application may want it at the same moment.
-    let lock = OpenOptions::new().write(true).create(true).truncate(false).open(prefix.with_extension("lock"));
-    let lock = lock.map_err(io_error)?;
-    lock_exclusive(&lock).map_err(io_error)?;
-    if prefix.join(REGISTRY_FILE).is_file() {
-        return Ok(());
-    }
     let template = ensure_template(&templates_dir(prefix), installation)?;
-    let staging = prefix.with_extension("new");
-    remove_tree(&staging)?;
-    let copied = private_files::create_dir(&staging)
-        .and_then(|()| copy_tree(&template, &staging, Path::new("")))
-        .and_then(|()| fs::create_dir_all(staging.join(CLUSTER_DIR)));
-    copied.map_err(|error| WineError::CopyPrefix { prefix: prefix.to_owned(), error })?;
-    // Remove an incomplete prefix that has no registry.
-    remove_tree(prefix)?;
-    fs::rename(&staging, prefix).map_err(|error| WineError::RenamePrefix { prefix: prefix.to_owned(), error })
+    private_files::create_dir(prefix).map_err(|error| WineError::directory(prefix, error))?;
+    copy_missing(&template, prefix).map_err(|error| WineError::CopyPrefix { prefix: prefix.to_owned(), error })
 }
 
 /// Creates Wine drive letters for the disks that came online on this node before the prefix existed, and the path of
@@ -155,7 +138,7 @@ pub(crate) fn copy_drives(run_dir: &Path, prefix: &Path) {
 fn link_shared_volumes(mount_dir: &Path, prefix: &Path) {
     use clusres::storage::shared_volumes::ROOT;
     // A real folder of that name stays, with whatever a program has put there.
-    let _ = wolfden_os::node_paths::replace_link(&prefix.join("drive_c").join(ROOT), &mount_dir.join(ROOT));
+    let _ = node_paths::replace_link(&prefix.join("drive_c").join(ROOT), &mount_dir.join(ROOT));
 }
 
 /// The part of the user's cache directory that is ours, if the user has one that can be used.
@@ -196,6 +179,8 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
         let bundled = installation.windows_dir.join("compat").join(name);
         fs::copy(&bundled, system.join(name)).map_err(|error| WineError::CompatFile { path: bundled, error })?;
     }
+    fs::create_dir_all(staging.join(CLUSTER_DIR)).map_err(io_error)?;
+    debug_sections::strip_tree(&staging).map_err(io_error)?;
     detach_from_home(&staging.join("drive_c/users")).map_err(io_error)?;
     remove_tree(&template)?;
     fs::rename(&staging, &template).map_err(io_error)?;
@@ -269,32 +254,30 @@ fn detach_from_home(users: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Copies a folder of the template, given by its relative path, into a prefix.
-fn copy_tree(template: &Path, prefix: &Path, folder: &Path) -> io::Result<()> {
-    let depth = folder.components().count();
-    fs::create_dir_all(prefix.join(folder))?;
-    for entry in fs::read_dir(template.join(folder))? {
-        let entry = entry?;
-        let relative = folder.join(entry.file_name());
-        let (source, target, kind) = (entry.path(), prefix.join(&relative), entry.file_type()?);
-        if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(&source)?, &target)?;
-        } else if kind.is_dir() {
-            copy_tree(template, prefix, &relative)?;
-        } else if depth == 0 {
-            // The registry.
-            fs::copy(&source, &target)?;
-        } else if fs::hard_link(&source, &target).is_err() {
-            // Programs are copied, because a link in their place means that they have been replaced.
-            if SHARED_EXTENSIONS.iter().any(|shared| source.extension() == Some(shared.as_ref())) {
-                node_paths::replace_link(&prefix.join(TEMPLATE_LINK), template)?;
-                std::os::unix::fs::symlink(
-                    Path::new(&"../".repeat(depth)).join(TEMPLATE_LINK).join(relative),
-                    &target,
-                )?;
-            } else {
-                fs::copy(&source, &target)?;
-            }
+/// Copies what a folder of a prefix lacks from the same folder of the template. An interrupted copy can be repeated.
+fn copy_missing(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    let existing: Vec<_> = fs::read_dir(to)?.flatten().map(|entry| entry.file_name()).collect();
+    let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
+    // The registry comes last, because it marks the prefix as complete.
+    entries.sort_by_key(|entry| entry.file_name() == REGISTRY_FILE);
+
+    for entry in entries {
+        let target = to.join(entry.file_name());
+        // Names that differ only in case must lead to the same file or folder.
+        if target.symlink_metadata().is_err()
+            && let Some(spelling) = existing.iter().find(|name| name.eq_ignore_ascii_case(entry.file_name()))
+        {
+            std::os::unix::fs::symlink(spelling, &target)?;
+        }
+
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            copy_missing(&entry.path(), &target)?;
+        } else if kind.is_symlink() {
+            node_paths::replace_link(&target, &fs::read_link(entry.path())?)?;
+        } else {
+            atomic_files::publish_new_without_sync(&target, &fs::read(entry.path())?)?;
         }
     }
     Ok(())
@@ -323,37 +306,55 @@ pub(crate) fn lock_exclusive(file: &File) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn prefix_copy_duplicates_the_registry_and_hard_links_the_rest() {
-        use std::os::unix::fs::MetadataExt;
-        let folder = tempfile::tempdir().expect("temp dir");
-        let (from, to) = (folder.path().join("a"), folder.path().join("b"));
-        fs::create_dir_all(from.join(SYSTEM_DIR)).expect("created");
-        fs::create_dir_all(from.join("dosdevices")).expect("created");
-        fs::write(from.join(REGISTRY_FILE), "registry").expect("written");
-        fs::write(from.join(SYSTEM_DIR).join("x.dll"), "dll").expect("written");
-        std::os::unix::fs::symlink("../drive_c", from.join("dosdevices/c:")).expect("linked");
-        copy_tree(&from, &to, Path::new("")).expect("copied");
-        let inode = |root: &Path, name: &str| fs::metadata(root.join(name)).expect("exists").ino();
-        assert_ne!(inode(&from, REGISTRY_FILE), inode(&to, REGISTRY_FILE), "a registry of its own");
-        let dll = format!("{SYSTEM_DIR}/x.dll");
-        assert_eq!(inode(&from, &dll), inode(&to, &dll), "shared");
-        assert_eq!(fs::read_link(to.join("dosdevices/c:")).expect("a link"), Path::new("../drive_c"));
+    fn write(root: &Path, name: &str, text: &str) {
+        let file = root.join(name);
+        fs::create_dir_all(file.parent().expect("a folder")).expect("created");
+        fs::write(file, text).expect("written");
+    }
+
+    fn read(root: &Path, name: &str) -> String {
+        fs::read_to_string(root.join(name)).expect(name)
     }
 
     #[test]
-    fn cluster_files_replace_those_of_wine_in_the_prefix_only_and_follow_the_installation() {
+    fn prefix_keeps_earlier_files_and_shares_none_with_the_template() {
         let folder = tempfile::tempdir().expect("temp dir");
-        let (prefix, of_template) = (folder.path().join("wine"), folder.path().join("stub"));
-        [SYSTEM_DIR, CLUSTER_DIR].iter().for_each(|dir| fs::create_dir_all(prefix.join(dir)).expect("created"));
-        let dll = prefix.join(SYSTEM_DIR).join("clusapi.dll");
-        fs::write(&of_template, "stub").expect("written");
-        fs::hard_link(&of_template, &dll).expect("linked");
-        for installation in [Path::new("/old"), Path::new("/new")] {
-            link_cluster_files(&prefix, installation).expect("linked");
-            assert_eq!(fs::read_link(&dll).expect("a link"), installation.join("clusapi.dll"));
+        let (template, prefix) = (folder.path().join("template"), folder.path().join("wine"));
+        for name in [REGISTRY_FILE, "drive_c/windows/a.dll", "drive_c/windows/b.dll", "drive_c/windows/c.dll"] {
+            write(&template, name, "Wine");
         }
-        assert_eq!(fs::read_to_string(of_template).expect("still there"), "stub");
+        node_paths::replace_link(&template.join("dosdevices/c:"), Path::new("../drive_c")).expect("linked");
+        for name in ["a.dll", "B.DLL", "mine.dll"] {
+            write(&prefix.join("drive_c/Windows"), name, "earlier");
+        }
+
+        copy_missing(&template, &prefix).expect("copied");
+        copy_missing(&template, &prefix).expect("copied again");
+        for name in ["a.dll", "b.dll", "mine.dll"] {
+            assert_eq!(read(&prefix.join("dosdevices/c:/windows"), name), "earlier", "{name}");
+        }
+        assert_eq!(read(&prefix, "drive_c/Windows/c.dll"), "Wine");
+        for name in [REGISTRY_FILE, "drive_c/windows/c.dll"] {
+            write(&prefix, name, "later");
+            assert_eq!(read(&template, name), "Wine", "{name}");
+        }
+    }
+
+    #[test]
+    fn cluster_files_follow_the_installation() {
+        let folder = tempfile::tempdir().expect("temp dir");
+        let prefix = folder.path().join("wine");
+        write(&prefix.join(SYSTEM_DIR), "clusapi.dll", "stub");
+        fs::create_dir_all(prefix.join(CLUSTER_DIR)).expect("created");
+        for version in ["old", "new"] {
+            let installation = folder.path().join(version);
+            for name in CLUSTER_LIBRARIES.into_iter().chain([SERVICE_PROGRAM]) {
+                write(&installation, name, version);
+            }
+            install_cluster_files(&prefix, &installation).expect("installed");
+            assert_eq!(read(&prefix.join(SYSTEM_DIR), "clusapi.dll"), version);
+            assert_eq!(read(&prefix.join(CLUSTER_DIR), SERVICE_PROGRAM), version);
+        }
     }
 
     #[test]

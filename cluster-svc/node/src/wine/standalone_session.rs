@@ -1,7 +1,7 @@
 //! A standalone Wine environment for commands that load a DLL: `cluster dll inspect` and `cluster dll test`.
 //!
-//! Like a node's, its prefix is a copy of the user's template. It is created next to the template, so Wine's files can
-//! be hard links, and removed however the command ends.
+//! Like a node's, its prefix is a copy of the user's template. It is created next to the template, and removed
+//! however the command ends.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

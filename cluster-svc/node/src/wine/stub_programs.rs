@@ -1,7 +1,7 @@
 //! Replaces the programs of which Wine has only a stub.
 //!
 //! Wine's `powershell.exe`, `netsh.exe` and many more do nothing and exit with 0, so that installers go on. A resource that
-//! relied on one would be online without having done its work. In a node's prefix each is a link to `stub.exe`
+//! relied on one would be online without having done its work. In a node's prefix each is a copy of `stub.exe`
 //! (resmon/windows/stub.c), which says what is missing and exits with 1. A real program that a user has put in its place stays.
 
 use std::collections::BTreeSet;
@@ -9,10 +9,15 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
+use wolfden_os::atomic_files;
+
 use super::prefix::SYSTEM_DIR;
 
 /// Our replacement, in the folder of the Windows binaries.
 const STUB: &str = "compat/stub.exe";
+
+/// The extension under which Wine's program is kept. Such a file also shows that the program has been replaced.
+const ORIGINAL_EXTENSION: &str = "exe.wine";
 
 /// What stands at offset 64 of each file that Wine has put into a prefix.
 const WINE_SIGNATURE: &[u8] = b"Wine builtin DLL";
@@ -35,7 +40,7 @@ const STUB_MESSAGE: &str = "stub:\0";
 /// How much of a program is searched for that message. A stub has almost no code before its strings.
 const SEARCHED_BYTES: u64 = 48 * 1024;
 
-/// Programs that do part of their work. They are kept as `NAME.wine`, to which `stub.exe` passes that part (see stub.h).
+/// Programs that do part of their work. `stub.exe` passes that part to the original (see stub.h).
 const PARTLY_REPLACED: [&str; 6] = ["fsutil.exe", "ipconfig.exe", "net.exe", "ping.exe", "sc.exe", "wbem/wmic.exe"];
 
 /// The programs of a prefix that may be stubs, relative to System32.
@@ -52,25 +57,21 @@ fn is_listed(program: &str) -> bool {
 /// An entry of `WINEDLLOVERRIDES`. Without it Wine runs its own program, whatever file is in System32.
 pub(super) fn load_order(prefix: &Path) -> String {
     let mut replaced = programs(prefix);
-    replaced.retain(|program| is_listed(program) || prefix.join(SYSTEM_DIR).join(program).is_symlink());
+    let system = prefix.join(SYSTEM_DIR);
+    replaced.retain(|program| is_listed(program) || system.join(program).with_extension(ORIGINAL_EXTENSION).exists());
     let names: Vec<&str> = replaced.iter().filter_map(|program| program.rsplit('/').next()).collect();
     format!("{}=n,b", names.join(","))
 }
 
-/// Makes the replacements in a prefix, or points them to this installation. Several processes may do so at once.
+/// Makes the replacements in a prefix.
 pub(super) fn replace(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
-    let stub = std::path::absolute(windows_dir.join(STUB))?;
+    let stub = fs::read(windows_dir.join(STUB))?;
     for program in &programs(prefix) {
         let path = prefix.join(SYSTEM_DIR).join(program);
-        match fs::read_link(&path) {
-            Ok(target) if target != stub && target.ends_with(STUB) => {}
-            Err(_) if is_wine_stub(&path, program)? => keep_working_part(&path, program)?,
-            Ok(_) | Err(_) => continue,
+        if is_wine_stub(&path, program)? {
+            fs::copy(&path, path.with_extension(ORIGINAL_EXTENSION))?;
+            atomic_files::replace_without_sync(&path, &stub)?;
         }
-        // The file is a hard link into the template, so it is replaced and not written to.
-        let staging = path.with_extension(wolfden_os::random::token());
-        std::os::unix::fs::symlink(&stub, &staging)?;
-        fs::rename(staging, path)?;
     }
     Ok(())
 }
@@ -89,22 +90,12 @@ fn is_wine_stub(path: &Path, program: &str) -> io::Result<bool> {
     Ok(is_listed(program) || String::from_utf8_lossy(&bytes).contains(STUB_MESSAGE))
 }
 
-fn keep_working_part(path: &Path, program: &str) -> io::Result<()> {
-    if !PARTLY_REPLACED.contains(&program) {
-        return Ok(());
-    }
-    match fs::hard_link(path, path.with_extension("exe.wine")) {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        linked => linked,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn only_stubs_of_wine_are_replaced_and_the_links_follow_the_installation() {
+    fn only_stubs_of_wine_are_replaced() {
         let prefix = tempfile::tempdir().expect("temp dir");
         let system = prefix.path().join(SYSTEM_DIR);
         fs::create_dir_all(&system).expect("created");
@@ -118,16 +109,17 @@ mod tests {
             ("schtasks.exe", b"the user's own, stub:\0".to_vec(), false),
         ];
         cases.iter().for_each(|(name, bytes, _)| fs::write(system.join(name), bytes).expect("written"));
-        for installation in [Path::new("/old"), Path::new("/new")] {
-            replace(prefix.path(), installation).expect("replaced");
+        let installation = tempfile::tempdir().expect("temp dir");
+        fs::create_dir(installation.path().join("compat")).expect("created");
+        fs::write(installation.path().join(STUB), "ours").expect("written");
+        for _ in 0..2 {
+            replace(prefix.path(), installation.path()).expect("replaced");
             for (name, _, is_replaced) in &cases {
-                assert_eq!(
-                    fs::read_link(system.join(name)).ok(),
-                    is_replaced.then(|| installation.join(STUB)),
-                    "{name}"
-                );
+                assert_eq!(fs::read(system.join(name)).expect("exists") == b"ours", *is_replaced, "{name}");
             }
         }
+        fs::write(system.join("netsh.exe"), "the user's own").expect("written");
+        assert_eq!(fs::read(installation.path().join(STUB)).expect("exists"), b"ours");
         let load_order = load_order(prefix.path());
         assert!(load_order.contains("pnputil.exe") && !load_order.contains("findstr.exe"), "{load_order}");
         assert_eq!(fs::read(system.join("net.exe.wine")).expect("kept"), of_wine(b"start"));
