@@ -4,6 +4,7 @@ Import-Module FailoverClusters -Global
 Set-StrictMode -Off
 . "$PSScriptRoot/Events.ps1"
 . "$PSScriptRoot/Remoting.ps1"
+. "$PSScriptRoot/SystemDrive.ps1"
 . "$PSScriptRoot/Wmi.ps1"
 
 $Features = 'Failover-Clustering', 'RSAT-Clustering', 'RSAT-Clustering-PowerShell', 'RSAT-Clustering-Mgmt', 'RSAT-Clustering-CmdInterface',

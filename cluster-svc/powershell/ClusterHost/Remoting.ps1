@@ -125,14 +125,7 @@ function Set-CurrentNode([string] $Name) {
         $env:COMPUTERNAME = $env:TEMP = $env:TMP = $env:SystemRoot = $env:windir = $env:ProgramData = $env:SystemDrive = $null
         return
     }
-    $state = "$($env:XDG_STATE_HOME ? $env:XDG_STATE_HOME : "$HOME/.local/state")/wolfden"
-    $root = "$state/computers/$($Name.ToLowerInvariant())"
-    foreach ($folder in $state, "$state/reports", $root, "$root/Temp", "$root/ProgramData", "$root/Windows/Temp", "$root/Windows/Cluster") {
-        $null = [IO.Directory]::CreateDirectory($folder, [IO.UnixFileMode] 'UserRead, UserWrite, UserExecute')
-    }
-    # Names are case-sensitive here, and scripts spell these both ways.
-    $links = @{ 'Windows/Cluster/Reports' = "$state/reports"; temp = "$root/Temp"; windows = "$root/Windows" }
-    $links.Keys.Where{ -not (Test-Path "$root/$_") }.ForEach{ $null = New-Item -ItemType SymbolicLink "$root/$_" -Target $links[$_] -ErrorAction Ignore }
+    $root = Initialize-SystemDrive $Name
     $null = New-PSDrive C FileSystem $root -Scope Global
     $env:COMPUTERNAME, $env:SystemDrive, $env:ProgramData = $Name, 'C:', "$root/ProgramData"
     $env:SystemRoot = $env:windir = "$root/Windows"

@@ -50,18 +50,22 @@ fn every_dll_that_wine_loads_is_hosted() {
     let test_dir = TestDir::new();
     let file = |name: &str| test_dir.path().join(name);
     let lab = Lab::up(&test_dir, 1);
+    // These files are older than the prefix, like those that a PowerShell script installs.
+    let drive = test_dir.lab_dir().join("n1/wine/drive_c");
+    for folder in ["windows/Cluster", "windows/system32", "vendor"] {
+        std::fs::create_dir_all(drive.join(folder)).expect("the folder can be created");
+    }
+    let plain = minimal_dll(file("plain.dll"), &[]);
+    for place in ["windows/Cluster/a.dll", "windows/system32/b.dll", "vendor/c.dll"] {
+        std::fs::copy(&plain, drive.join(place)).expect("the file can be copied");
+    }
+
     let run_dir = lab::run_dir(&test_dir, "n1").display().to_string();
     let path = r"C:\windows\system32;C:\vendor";
     let set_path = ["wine", "run", &run_dir, "reg", "add", ENVIRONMENT_KEY, "/v", "PATH", "/d", path, "/f"];
     let output = run_cli(&test_dir, &set_path);
     assert!(output.status.success(), "{}", combined_output(&output));
-    let drive = test_dir.lab_dir().join("n1/wine/drive_c");
-    std::fs::create_dir(drive.join("vendor")).expect("the folder can be created");
 
-    let plain = minimal_dll(file("plain.dll"), &[]);
-    for place in ["windows/Cluster/a.dll", "windows/system32/b.dll", "vendor/c.dll"] {
-        std::fs::copy(&plain, drive.join(place)).expect("the file can be copied");
-    }
     let vendor = exporting_dll(drive.join("vendor/vendor.dll"), "Vendor");
     // Linked with a kernel32.dll that has a function which Wine's lacks.
     let newer = exporting_dll(file("kernel32.dll"), "NoSuchFunction");

@@ -295,6 +295,10 @@ public abstract class ClusterCmdlet : PSCmdlet
         return Connect((string)lab["Url"]);
     }
 
+    /// Lets ClusterHost, if it is loaded, follow a change of a lab's nodes. `joined` are the servers that have become nodes of `lab`.
+    protected void UpdateSystemDrive(Connection lab = null, params string[] joined) => InvokeCommand.InvokeScript(
+        "foreach ($module in Get-Module ClusterHost) { & $module Update-SystemDrive $args[0] $args[1] }", lab?.Url, joined);
+
     /// The option that names the cluster to `cluster start` and `cluster node start`. Without it they ask the node of this machine.
     protected static string[] LabOption(Connection connection) => connection?.Lab == null ? [] : ["--cluster=" + connection.Url];
     protected static bool IsUp(ClusterNode node) => node.State is ClusterNodeState.Up or ClusterNodeState.Paused;

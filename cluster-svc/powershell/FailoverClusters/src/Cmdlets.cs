@@ -35,7 +35,9 @@ partial class NewClusterCommand
             throw new ClusterCmdletException(ERROR_ALREADY_EXISTS, $"The cluster '{Name}' already exists in {LabFolder(Name)}. Start it with Start-Cluster {Name}. You can then delete it with Remove-Cluster.");
         if (!Force && ClusterProgram.Run(["lab", "list"]).AsArray().Count > 0
             && !ShouldContinue($"Another lab is running. From now on, commands that do not specify a cluster will go to '{Name}'. Continue?", "New-Cluster")) return null;
-        var cluster = StartLab(Name, (Node ?? [ThisNode]).Select(node => "--node=" + Connection.HostName(node)).Append("--timing=real"));
+        var nodes = Array.ConvertAll(Node ?? [ThisNode], Connection.HostName);
+        var cluster = StartLab(Name, nodes.Select(node => "--node=" + node).Append("--timing=real"));
+        UpdateSystemDrive(cluster.Connection, nodes);
         var group = cluster.All<ClusterGroup>().Find(it => it.IsCoreGroup);
         var disks = NoStorage ? [] : AvailableDisks(cluster).ConvertAll(AddDisk);
         if (AdministrativeAccessPoint is { } accessPoint) cluster.Connection.SetValue("", "AdminAccessPoint", (uint)accessPoint);
@@ -79,6 +81,7 @@ partial class RemoveClusterCommand
         if (!ShouldProcess(name) || !(Force || ShouldContinue($"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?", "Remove-Cluster"))) return null;
         Api.Run("down", "--delete");
         Connection.ForgetDiscoveries();
+        UpdateSystemDrive();
         return null;
     }
 }
@@ -93,7 +96,9 @@ partial class StartClusterCommand
         {
             if (!Directory.Exists(LabFolder(Name))) return Connect(Name);
             if (Wait != null) WriteWarning("-Wait cannot shorten the start of a stopped lab. The cmdlet returns when the nodes are up.");
-            return StartLab(Name, []);
+            var cluster = StartLab(Name, []);
+            UpdateSystemDrive();
+            return cluster;
         }
         ClusterProgram.Run(["start", .. LabOption(running)]);
         WaitUntil("all nodes are up", Wait, () => Connect(Name).All<ClusterNode>().TrueForAll(IsUp));
@@ -281,7 +286,12 @@ partial class AddClusterNodeCommand
     {
         if (Api.Lab == null) throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, "To add a machine, run `cluster node token` here, then `cluster node join` on that machine.");
         foreach (var name in (Name ?? [ThisNode]).Select(Connection.HostName))
-            Attempt(() => Then(Api.Send("POST", "/lab/nodes" + WaitQuery(null), new { Name = name }), Target.Open<ClusterNode>(name)));
+            Attempt(() =>
+            {
+                Api.Send("POST", "/lab/nodes" + WaitQuery(null), new { Name = name });
+                UpdateSystemDrive(Api, name);
+                return Target.Open<ClusterNode>(name);
+            });
         if (!NoStorage) AvailableDisks(Target).ForEach(disk => AddDisk(disk));
         return null;
     }
