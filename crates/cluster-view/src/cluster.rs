@@ -218,6 +218,8 @@ pub fn network_state(context: ViewContext<'_>, network: &Object) -> NetworkState
 pub struct NameView {
     /// The name.
     pub name: String,
+    /// The other names of the resource, from its DnsName and Aliases properties.
+    pub aliases: Vec<String>,
     /// For a Network Name, the addresses of its providers that are online, or with RegisterAllProvidersIP of all;
     /// for a Distributed Network Name,
     /// those of the nodes that are up. A lab gives the mapped addresses, which clients can connect to.
@@ -239,11 +241,20 @@ impl NameView {
         let effective_address = |id| {
             parameter(id, "MappedAddress").filter(|mapped| !mapped.is_empty()).or_else(|| parameter(id, "Address"))
         };
-        let view = |r: &Resource| NameView {
-            name: parameter(r.id, "Name")
+        let name = |r: &Resource| {
+            parameter(r.id, "Name")
                 .filter(|name| !name.is_empty())
                 .or_else(|| parameter(r.id, "DnsName"))
-                .unwrap_or_else(|| r.config.name.clone()),
+                .unwrap_or_else(|| r.config.name.clone())
+        };
+        let aliases = |r: &Resource| -> Vec<String> {
+            let list = ["DnsName", "Aliases"].map(|property| parameter(r.id, property).unwrap_or_default()).join(" ");
+            let is_alias = |alias: &&str| !alias.is_empty() && !same(alias, &name(r));
+            list.split([',', ';', ' ']).filter(is_alias).map(str::to_owned).collect()
+        };
+        let view = |r: &Resource| NameView {
+            name: name(r),
+            aliases: aliases(r),
             addresses: if is_distributed(r) {
                 node_addresses(state, r.id)
             } else {

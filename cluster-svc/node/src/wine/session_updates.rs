@@ -12,7 +12,7 @@ use clusreg::{Difference, Hive};
 use cluster_api::names;
 use cluster_engine::state::ClusterState;
 use cluster_engine::state::properties::windows_version;
-use cluster_view::{InterfaceView, NameView, lookup};
+use cluster_view::{InterfaceView, NameView};
 use resmon::wine_session::{FRAMES, KeyValues, ToKeeper};
 use tokio::io::AsyncWriteExt;
 use tokio::process::ChildStdin;
@@ -110,13 +110,8 @@ fn hosts_text(state: &ClusterState, own_name: &str) -> String {
     }
     entries.sort_by_key(|(_, name)| !names::same(name, own_name));
     for view in NameView::all(state) {
-        let key = lookup::resource(state, &view.resource).map(|name| format!("Resources\\{}\\Parameters", name.id));
-        let parameter = |name| key.as_ref().ok().and_then(|key| state.hive.sz(key, name)).unwrap_or_default();
-        let all_names = format!("{} {} {}", view.name, parameter("DnsName"), parameter("Aliases"));
-        let mut all_names: Vec<&str> = all_names.split([',', ';', ' ']).collect();
-        all_names.dedup_by(|a, b| names::same(a, b));
-        for name in all_names {
-            entries.extend(view.addresses.iter().map(|address| (address.clone(), name.to_owned())));
+        for name in std::iter::once(&view.name).chain(&view.aliases) {
+            entries.extend(view.addresses.iter().map(|address| (address.clone(), name.clone())));
         }
     }
     let mut text = String::new();
