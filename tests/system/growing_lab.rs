@@ -136,9 +136,11 @@ fn detached_labs_are_found_by_name_and_ended_one_by_one() {
 
     let mail = session.json("cluster up --name MAIL --nodes 1 --detach");
     assert_eq!(column(&session.json("cluster lab list"), "Name"), "MAIL SHOP");
-    for (name, lab) in [("shop", &shop), ("EAST", &shop), ("n1", &mail)] {
+    for (name, lab) in [("shop", &shop), ("EAST", &shop), ("east.example.com", &shop), ("n1", &mail), (".", &mail)] {
         assert_eq!(session.json(&format!("cluster --cluster {name} lab show"))["Url"], lab["Url"], "{name}");
     }
+    assert!(session.run_ok("cluster shop.example.com node /status").contains("east"));
+    session.assert_fails("cluster OTHER node /status", "'OTHER' is neither a command nor a local cluster");
     session.assert_fails("cluster down --delete", "several labs are running");
     session.assert_fails("cluster --cluster OTHER down --delete", "no lab named 'OTHER' is running");
     session.run_ok("cluster --cluster SHOP rename STORE");

@@ -34,7 +34,7 @@ use std::sync::OnceLock;
 use anyhow::{Context, Result};
 use clap::{CommandFactory, Parser};
 use cluster_api::rpc::Kind;
-use cluster_client::rest;
+use cluster_client::{discovery, resolver, rest};
 use cluster_view::RefusalBody;
 
 use self::args::{Cluster, Command, Common};
@@ -144,7 +144,10 @@ fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
 }
 
 fn run(cluster: Cluster) -> ExitCode {
-    let Cluster { common, command } = cluster;
+    let Cluster { mut common, command } = cluster;
+    if common.endpoint.as_deref().is_some_and(resolver::is_this_computer) {
+        common.endpoint = discovery::configured_endpoint();
+    }
     match command {
         Command::Completions { shell } => {
             let script = commands::completions::script(shell);
@@ -246,10 +249,7 @@ fn block_on<T>(task: impl Future<Output = Result<T>>) -> Result<T> {
 
 /// Sends requests for a command that otherwise needs no event loop.
 fn query_cluster<T>(common: &Common, query: impl AsyncFnOnce(&Session) -> Result<T>) -> Result<T> {
-    block_on(with_session(common, async |session| {
-        session.check_name().await?;
-        query(session).await
-    }))
+    block_on(with_session(common, query))
 }
 
 /// Runs a command that talks to a cluster. On a machine of one, starting its services needs no REST API.
@@ -281,7 +281,6 @@ async fn with_session<T>(common: &Common, task: impl AsyncFnOnce(&Session) -> Re
 }
 
 async fn execute(session: &Session, command: Command) -> Result<()> {
-    session.check_name().await?;
     if session.is_legacy
         && !session.json
         && let Some(text) = cluster_exe_syntax::output_format::render_query(session, &command).await?

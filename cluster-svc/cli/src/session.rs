@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use cluster_api::RequestError;
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
+use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
 use cluster_api::rpc::Kind;
-use cluster_client::discovery::{NO_CLUSTER, local_endpoint};
+use cluster_client::discovery::{default_address, local_endpoint};
+use cluster_client::resolver::{self, Destination};
 use cluster_client::rest::{self, Call, Client};
 use cluster_client::token;
 use cluster_view::Accepted;
@@ -16,7 +17,7 @@ use cluster_view::admin_command;
 use cluster_view::states::ResourceState;
 use serde::Serialize;
 
-use super::args::{Common, DEFAULT_PORT};
+use super::args::Common;
 use super::cluster_exe_syntax::output_format;
 use super::output::{self, colour, escape, terminal};
 use crate::error::{CliError, output_closed, state_not_reached, usage_error};
@@ -34,8 +35,8 @@ pub(super) struct Session {
     is_on_terminal: bool,
     /// Show states in colour.
     is_coloured: bool,
-    /// The cluster name given by the user, if it was a name and not an address.
-    name: Option<String>,
+    /// Where the value of `--cluster` leads.
+    pub(super) destination: Option<Destination>,
     out: RefCell<Box<dyn Write>>,
 }
 
@@ -73,14 +74,11 @@ pub(super) fn result_unreadable(error: &rest::Error) -> anyhow::Error {
 impl Session {
     /// A session with the named or discovered cluster, with its token looked up.
     pub(super) fn new(common: &Common, out: Box<dyn Write>) -> Result<Session> {
-        let default_address = || format!("http://127.0.0.1:{DEFAULT_PORT}");
-        let name = common.endpoint.as_deref().filter(|endpoint| is_cluster_name(endpoint));
-        if let Some(lab) = name.and_then(cluster_lab::find_running_lab) {
-            return Session::new(&Common { endpoint: Some(lab.url), ..common.clone() }, out);
-        }
-        let explicit = common.endpoint.clone().filter(|_| name.is_none());
-        let newest = if common.endpoint.is_none() { choose_newest_lab() } else { None };
-        let address = explicit.or(newest).or_else(local_endpoint).unwrap_or_else(default_address);
+        let destination = match common.endpoint.as_deref().filter(|name| !resolver::is_this_computer(name)) {
+            Some(name) => resolve(name)?,
+            None => Destination::at(choose_newest_lab().or_else(local_endpoint).unwrap_or_else(default_address)),
+        };
+        let address = destination.address.clone();
         refuse_suspended_lab(&address)?;
         let token = match token::discover_token(&address) {
             Ok(token) => token,
@@ -95,7 +93,7 @@ impl Session {
             // The first request will report the problem.
             Err(_) => String::new(),
         };
-        Session::with_token(&address, token, common, out)
+        Ok(Session { destination: Some(destination), ..Session::with_token(&address, token, common, out)? })
     }
 
     /// A session with an explicit address and token.
@@ -113,7 +111,7 @@ impl Session {
             is_legacy: common.is_legacy,
             is_on_terminal: false,
             is_coloured: false,
-            name: common.endpoint.clone().filter(|endpoint| is_cluster_name(endpoint)),
+            destination: None,
             out: RefCell::new(out),
         }
     }
@@ -122,23 +120,6 @@ impl Session {
     pub(super) fn on_standard_output(self) -> Session {
         let is_on_terminal = std::io::stdout().is_terminal();
         Session { is_on_terminal, is_coloured: is_on_terminal && !self.json && colour::is_enabled(), ..self }
-    }
-
-    /// Checks that the name given with `--cluster` is that of the discovered cluster or of one of its nodes.
-    pub(super) async fn check_name(&self) -> Result<()> {
-        let Some(name) = &self.name else { return Ok(()) };
-        let (cluster, nodes) = (self.client.cluster().await?, self.client.nodes().await?);
-        if std::iter::once(&cluster.name)
-            .chain(nodes.iter().map(|n| &n.name))
-            .any(|n| cluster_api::names::same(n, name))
-        {
-            return Ok(());
-        }
-        Err(usage_error(format!(
-            "'{name}' is neither a command nor a local cluster. The local cluster is called '{}'. To connect to \
-             another cluster, use --cluster http://HOST:PORT.",
-            cluster.name
-        )))
     }
 
     /// Prints text with control characters escaped, adding a final newline if needed.
@@ -314,9 +295,24 @@ fn warn_of_stale_read() {
     WARNING.call_once(|| eprintln!("cluster: no node can confirm that this data is current; it may be stale"));
 }
 
-/// Whether the value of `--cluster` is a name rather than an address.
-pub(super) fn is_cluster_name(endpoint: &str) -> bool {
-    !endpoint.contains([':', '.', '/']) && endpoint != NO_CLUSTER
+/// Resolves the value of `--cluster`. In the syntax of cluster.exe, a mistyped command is also read as a cluster name.
+fn resolve(name: &str) -> Result<Destination> {
+    resolver::resolve(name, cluster_lab::running_labs).map_err(|error| match error {
+        resolver::Error::Unknown { clusters } => usage_error(format!(
+            "'{name}' is neither a command nor a local cluster, node or online network name. Local clusters: {}. To \
+             connect to another cluster, use --cluster https://HOST:PORT.",
+            clusters.join(", ")
+        )),
+        resolver::Error::Unreachable { address, code: ERROR_ACCESS_DENIED } => {
+            let text =
+                format!("cannot look up '{name}': access to {address} is denied. Set CLUSTER_TOKEN to its token");
+            CliError::AccessDenied(std::io::Error::other(text)).into()
+        }
+        resolver::Error::Unreachable { address, .. } => anyhow::anyhow!(
+            "cannot look up '{name}': no cluster is responding at {address}. Start one with `cluster demo`, or use \
+             --cluster https://HOST:PORT."
+        ),
+    })
 }
 
 /// Formats the object after a change, with the columns of the cmdlets.

@@ -6,52 +6,20 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use cluster_api::names::same;
-use cluster_client::discovery::lab_file;
+pub use cluster_client::discovery::LabRecord;
+use cluster_client::discovery::{lab_file, recorded_labs};
 use cluster_node::store::identity::replace_file;
 use rustix::fs::{FlockOperation, flock};
-use serde::{Deserialize, Serialize};
 use wolfden_os::{private_files, process_info};
 
 use super::lab_state::LabState;
 
-/// A running lab.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct LabRecord {
-    pub url: String,
-    /// The lab's own process.
-    pub pid: u32,
-    /// When that began, as [`process_info::start_time`] says. It tells the lab from a later process with the same id.
-    pub start_time: Option<String>,
-    /// The name of its cluster.
-    pub name: String,
-    /// The names of the nodes that are not evicted.
-    pub nodes: Vec<String>,
-    /// Its folder.
-    pub dir: String,
-}
-
-impl LabRecord {
-    /// Whether its cluster or one of its nodes has this name, in any case.
-    #[must_use]
-    pub fn has_name(&self, name: &str) -> bool {
-        self.nodes.iter().chain([&self.name]).any(|own| same(own, name))
-    }
-}
-
 /// This user's labs that still run, the newest first.
 #[must_use]
 pub fn running_labs() -> Vec<LabRecord> {
-    lab_file().iter().flat_map(|path| read_running(path)).collect()
-}
-
-/// The newest running lab whose cluster has this name, else the newest with such a node.
-#[must_use]
-pub fn find_running_lab(name: &str) -> Option<LabRecord> {
-    let labs = running_labs();
-    let with_node = || labs.iter().find(|lab| lab.has_name(name));
-    labs.iter().find(|lab| same(&lab.name, name)).or_else(with_node).cloned()
+    let mut records = recorded_labs();
+    records.retain(|record| record.start_time.is_some() && start_time(record.pid) == record.start_time);
+    records
 }
 
 /// Puts this lab first. A failure is not fatal: the address can also be given by an option or a variable.
@@ -120,18 +88,10 @@ fn edit(path: &Path, change: impl FnOnce(&mut Vec<LabRecord>)) -> io::Result<()>
     // Labs that start or end together must not undo each other's changes.
     let lock = File::open(folder)?;
     flock(&lock, FlockOperation::LockExclusive)?;
-    let mut records = read_running(path);
+    let mut records = running_labs();
     change(&mut records);
     if records.is_empty() {
         return std::fs::remove_file(path);
     }
     replace_file(path, &serde_json::to_vec(&records)?)
-}
-
-/// The records whose processes run: a lab that was killed leaves its record behind.
-fn read_running(path: &Path) -> Vec<LabRecord> {
-    let text = std::fs::read(path).unwrap_or_default();
-    let mut records: Vec<LabRecord> = serde_json::from_slice(&text).unwrap_or_default();
-    records.retain(|record| record.start_time.is_some() && start_time(record.pid) == record.start_time);
-    records
 }

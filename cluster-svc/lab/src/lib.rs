@@ -86,7 +86,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 pub use self::detach::{DetachedLab, start_detached};
-pub use self::discovery::{LabRecord, find_running_lab, running_labs};
+pub use self::discovery::{LabRecord, running_labs};
 pub use self::error::{LabError, NameError, NodeFailure};
 use self::lab_dir::LabDir;
 pub use self::lab_dir::is_running;

@@ -186,9 +186,9 @@ function Get-LocalResource([string] $Type) {
     Get-ClusterResource | Where-Object { $_.ResourceType -eq $Type -and $_.State -eq 'Online' -and $_.OwnerNode.Name -like ((Get-NodeName .) ?? '*') }
 }
 
-# The node that a computer's name means; null for this computer, unless Use-ClusterNode has made it one.
+# The node that has or owns a computer name; null for this computer, unless Use-ClusterNode has made it one.
 function Get-NodeName([string] $Computer) {
-    $Computer -notin '.', 'localhost' ? $Computer.Split('.')[0] : $env:COMPUTERNAME ? $env:COMPUTERNAME : $null
+    $Computer -notin '.', 'localhost' ? [Microsoft.FailoverClusters.PowerShell.Connection]::FindNode($Computer) : $env:COMPUTERNAME ? $env:COMPUTERNAME : $null
 }
 
 # Outside a lab, only its own machine can start a node again, so a restart would leave it stopped.

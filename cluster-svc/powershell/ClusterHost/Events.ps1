@@ -63,7 +63,7 @@ function Get-EventLog {
 
 # The events of a node, oldest first. A session that is on no node gets those of the whole cluster.
 function Read-EventLog([string] $Log, [string] $Computer) {
-    $node = Resolve-NodeName $Computer
+    $node = Get-NodeName $Computer
     # Only the node itself has all of its events.
     $labNode = Get-LabNode $node
     $source = $labNode.Process -eq 'running' -and $labNode.ApiAddress ? $labNode.ApiAddress : $node

@@ -65,7 +65,7 @@ function New-PSSession {
     [CmdletBinding()] [Alias('New-CimSession')] param([Parameter(Position = 0)] [Alias('Cn')] [string[]] $ComputerName = '.', $Credential, $Authentication, $SessionOption)
     Write-Redundant $PSBoundParameters @{ Credential = 'there are no user accounts'; Authentication = 'there are no user accounts'; SessionOption = 'the nodes run on this computer' }
     foreach ($computer in $ComputerName) {
-        $node = Resolve-NodeName $computer
+        $node = Get-NodeName $computer
         if ($node -ne (Get-NodeName .) -and -not (Get-LabNode $node)) {
             if (-not (Get-LabNode *) -and (Get-Cluster -ErrorAction Ignore)) {
                 Write-Error "Only the nodes of a lab can be reached. Use ssh for '$computer'." -Category NotImplemented
@@ -96,7 +96,7 @@ function Test-Connection {
     [CmdletBinding()]
     param([Parameter(Position = 0, Mandatory)] [Alias('ComputerName', 'Cn')] [string[]] $TargetName, [int] $Count = 4, [switch] $Quiet, [int] $BufferSize = 32, [int] $Delay = 1)
     foreach ($target in $TargetName) {
-        $node = Get-LabNode (Resolve-NodeName $target)
+        $node = Get-LabNode (Get-NodeName $target)
         $answers = $node.Process -eq 'running' -and -not $node.Unplugged
         if (-not $node) { Microsoft.PowerShell.Management\Test-Connection $target -Count $Count -Quiet:$Quiet -BufferSize $BufferSize -Delay $Delay }
         elseif ($Quiet) { $answers }
@@ -110,7 +110,7 @@ function Test-Connection {
 function Resolve-DnsName {
     [CmdletBinding()] param([Parameter(Position = 0, Mandatory)] [string] $Name, [Parameter(Position = 1)] [ValidateSet('A', 'AAAA', 'A_AAAA')] [string] $Type = 'A_AAAA')
     $label = $Name.Split('.')[0]
-    $addresses = (Get-Json '' '/names' | Where-Object Name -EQ $label).Addresses ?? (Get-Json '' '/network-interfaces' | Where-Object Node -EQ $label).Address
+    $addresses = (Get-Json '' '/names' | Where-Object { $label -in ($_.Aliases + $_.Name -replace '\..*') }).Addresses ?? (Get-Json '' '/network-interfaces' | Where-Object Node -EQ $label).Address
     if (-not $addresses) { return Write-Error "${Name}: DNS name does not exist. Only the cluster's names are known." -Category ResourceUnavailable -ErrorId DNS_ERROR_RCODE_NAME_ERROR }
     $addresses | ForEach-Object { [pscustomobject] @{ Name = $Name; Type = $_.Contains(':') ? 'AAAA' : 'A'; IPAddress = $_ } } | Where-Object Type -In $Type.Split('_')
 }
@@ -133,14 +133,6 @@ function Set-CurrentNode([string] $Name) {
     $env:USERNAME ??= [Environment]::UserName
     try { $null = [Microsoft.FailoverClusters.PowerShell.ClusterSharedVolume]::LinkRoot([Microsoft.FailoverClusters.PowerShell.Connection]::Of('')) }
     catch { Write-Debug "There is no lab: $_" }
-}
-
-# Like Get-NodeName, but a network name, such as the cluster's, means the node that owns it.
-function Resolve-NodeName([string] $Computer) {
-    $name = Get-NodeName $Computer
-    if (-not $name -or (Get-LabNode $name)) { return $name }
-    $names = try { Get-Json '' '/names' } catch { $null }
-    ($names | Where-Object { $_.Name -eq $name -or $Computer -in $_.Addresses } | Select-Object -First 1).OwnerNode ?? $name
 }
 
 # What the lab knows of a node, also while there is no quorum. Nothing for a computer outside the lab.

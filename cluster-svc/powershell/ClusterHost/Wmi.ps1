@@ -44,7 +44,7 @@ $Classes = @{
     # Monitors discover volumes with this class. It has no counters, because I/O is not emulated.
     Win32_PerfFormattedData_CsvFsPerfProvider_ClusterCSVFileSystem = { Get-ClusterSharedVolume -Cluster $Cluster | ForEach-Object { "$($_.OwnerGroup)" } }, { @{ Name = $_ } }
     # The version of Windows that the cluster emulates. A node of a lab boots when its service starts.
-    Win32_OperatingSystem         = { Get-ClusterNode (Resolve-NodeName ($Cluster ? $Cluster : '.')) -Cluster $Cluster | Select-Object -First 1 }, {
+    Win32_OperatingSystem         = { Get-ClusterNode (Get-NodeName ($Cluster ? $Cluster : '.')) -Cluster $Cluster | Select-Object -First 1 }, {
         $version = @{ 9600 = '2012 R2'; 14393 = '2016'; 17763 = '2019'; 20348 = '2022' }[[int] $_.BuildNumber]
         $processId = (Get-LabNode $_.Name).ProcessId
         @{

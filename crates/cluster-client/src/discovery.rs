@@ -1,8 +1,12 @@
-//! Finds the local cluster. In the Wine prefix of a node it is that node. Elsewhere it is the one at the address in the
+//! Finds the local cluster. In the Wine prefix of a node it is that node. Elsewhere it is the one named by the
 //! environment variable `CLUSTER_ENDPOINT` (a Resource Monitor has it set to its own node), else
 //! the lab whose address is in `wolfden/lab.json` in the user's state directory.
 
 use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::resolver::{is_name_of, is_this_computer};
 
 /// Environment variable: where the local cluster is.
 pub const ENDPOINT_VARIABLE: &str = "CLUSTER_ENDPOINT";
@@ -16,23 +20,63 @@ pub const NODE_ENDPOINT_FILE: &str = r"C:\windows\Cluster\endpoint.txt";
 /// A cluster's default port.
 pub const DEFAULT_PORT: u16 = 7820;
 
+/// A lab's entry in [`lab_file`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LabRecord {
+    pub url: String,
+    /// The lab's own process.
+    pub pid: u32,
+    /// When that began, as `process_info::start_time` says. It tells the lab from a later process with the same id.
+    pub start_time: Option<String>,
+    /// The name of its cluster.
+    pub name: String,
+    /// The names of the nodes that are not evicted.
+    pub nodes: Vec<String>,
+    /// Its folder.
+    pub dir: String,
+}
+
+impl LabRecord {
+    /// Whether its cluster or one of its nodes has this short or full name.
+    #[must_use]
+    pub fn has_name(&self, name: &str) -> bool {
+        self.nodes.iter().chain([&self.name]).any(|own| is_name_of(own, name))
+    }
+}
+
 /// Whether this process is configured to run without a cluster.
 pub fn is_standalone() -> bool {
     std::env::var(ENDPOINT_VARIABLE).is_ok_and(|value| value == NO_CLUSTER)
 }
 
-/// The address of the local cluster, if there is one.
+/// The address or name of the local cluster, if there is one.
 pub fn local_endpoint() -> Option<String> {
     if is_standalone() {
         return None;
     }
+    configured_endpoint().or_else(|| recorded_labs().into_iter().next().map(|lab| lab.url))
+}
+
+/// The address or name of the cluster that this process is configured to use.
+pub fn configured_endpoint() -> Option<String> {
     if cfg!(windows)
         && let Ok(address) = std::fs::read_to_string(NODE_ENDPOINT_FILE)
     {
         return Some(address);
     }
-    let from_env = std::env::var(ENDPOINT_VARIABLE).ok().filter(|value| !value.is_empty());
-    from_env.or_else(|| parse_url(&std::fs::read_to_string(lab_file()?).ok()?))
+    std::env::var(ENDPOINT_VARIABLE).ok().filter(|value| !value.is_empty() && !is_this_computer(value))
+}
+
+/// The address of a cluster on this computer that uses the default port.
+pub fn default_address() -> String {
+    format!("http://127.0.0.1:{DEFAULT_PORT}")
+}
+
+/// The labs in [`lab_file`], the newest first. A lab that was killed leaves its record behind.
+pub fn recorded_labs() -> Vec<LabRecord> {
+    let text = lab_file().and_then(|path| std::fs::read(path).ok()).unwrap_or_default();
+    serde_json::from_slice(&text).unwrap_or_default()
 }
 
 /// The file in which a running lab publishes its address: `wolfden/lab.json` in the user's state directory. `None`
@@ -73,13 +117,6 @@ fn wine_path(text: &str) -> PathBuf {
     }
 }
 
-/// The value of `url` in a file that is known to have no escapes in it.
-fn parse_url(json: &str) -> Option<String> {
-    let (_, after) = json.split_once("\"url\"")?;
-    let (_, after) = after.split_once('"')?;
-    after.split_once('"').map(|(url, _)| url.to_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -97,12 +134,5 @@ mod tests {
         for (text, expected) in cases {
             assert_eq!(wine_path(text), PathBuf::from(expected), "{text}");
         }
-    }
-
-    #[test]
-    fn parses_url_from_lab_file() {
-        assert_eq!(parse_url(r#"{"url":"http://127.0.0.1:1","pid":7}"#).as_deref(), Some("http://127.0.0.1:1"));
-        assert_eq!(parse_url(r#"{"pid":7, "url" : "http://x"}"#).as_deref(), Some("http://x"));
-        assert_eq!(parse_url("{}"), None);
     }
 }

@@ -4,6 +4,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | [`discovery`] | the address of the local cluster |
+//! | [`resolver`] | the cluster and the node that a name refers to |
 //! | [`token`] | how a client obtains the cluster's token |
 //! | [`tls`] | connections to nodes, verified by the fingerprint in the token |
 //! | [`session`] | the client side of [`cluster_api::rpc`]: node selection, redirects, connection pool |
@@ -14,6 +15,7 @@
 pub mod discovery;
 mod http;
 pub mod queries;
+pub mod resolver;
 #[cfg(feature = "rest")]
 pub mod rest;
 pub mod session;

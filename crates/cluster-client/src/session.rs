@@ -28,7 +28,7 @@ mod standalone;
 /// Timeout for a write request. Longer than the service's commit timeout.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for a read request, after which the next node is tried. Longer than the longest watch poll.
-const READ_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout for a node's first response, which is immediate unless the node is frozen.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 const HTTP_SWITCHING_PROTOCOLS: u16 = 101;
@@ -260,12 +260,18 @@ fn connect(address: &str, endpoint: &str) -> std::io::Result<Connection> {
 
 /// Fetches the node addresses from an endpoint, which may be a node or a lab.
 fn list_nodes(endpoint: &str) -> std::io::Result<Vec<NodeAddress>> {
-    let (mut stream, token) = token::connect(endpoint, HANDSHAKE_TIMEOUT)?;
+    let body = fetch(endpoint, rpc::PATH, HANDSHAKE_TIMEOUT)?;
+    Ok(frame::decode(&body)?)
+}
+
+/// Sends an authenticated GET request, and returns the body of the response.
+pub(crate) fn fetch(endpoint: &str, path: &str, timeout: Duration) -> std::io::Result<Vec<u8>> {
+    let (mut stream, token) = token::connect(endpoint, timeout)?;
     let token = format!("Bearer {token}");
-    let head = http::get(&mut stream, endpoint, rpc::PATH, "1.0", &[("authorization", &token)])?;
+    let head = http::get(&mut stream, endpoint, path, "1.0", &[("authorization", &token)])?;
     let body = head.body(&mut stream)?;
     match head.status {
-        HTTP_OK => Ok(frame::decode(&body)?),
+        HTTP_OK => Ok(body),
         HTTP_UNAUTHORIZED => Err(ErrorKind::PermissionDenied.into()),
         _ => Err(std::io::Error::other("no cluster is responding at this address")),
     }

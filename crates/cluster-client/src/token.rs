@@ -77,7 +77,7 @@ pub fn discover_token(address: &str) -> Result<String> {
         return local_token(address);
     }
     let local_endpoint = discovery::local_endpoint().filter(|local_endpoint| http::is_loopback(local_endpoint));
-    let local_endpoint = local_endpoint.unwrap_or_else(|| format!("http://127.0.0.1:{}", discovery::DEFAULT_PORT));
+    let local_endpoint = local_endpoint.unwrap_or_else(discovery::default_address);
     local_token(&local_endpoint).map_err(|error| {
         if error.kind() == ErrorKind::TimedOut {
             return error;

@@ -139,18 +139,13 @@ exports! {
     fn GetNodeClusterState(node: LPCWSTR, state: *mut DWORD) -> Code {
         check_non_null(state)?;
         let node_name = wide::read(node);
-        let cluster_state = match connect::open(node_name.as_deref()) {
-            Ok(session) => {
-                let is_up = |name: &String| {
-                    session.nodes().iter().any(|node| cluster_api::names::same(&node.name, name) && node.is_up)
-                };
-                // The name is the cluster's rather than a node's, and it responded, so it is running.
-                let is_node = |name: &String| session.nodes().iter().any(|node| cluster_api::names::same(&node.name, name));
-                match node_name.as_ref().filter(|name| is_node(name)) {
-                    Some(name) if !is_up(name) => NOT_RUNNING,
-                    Some(_) | None => RUNNING,
-                }
+        let cluster_state = match connect::open_with_node(node_name.as_deref()) {
+            Ok((session, Some(name))) => {
+                let is_up = session.nodes().iter().any(|node| cluster_api::names::same(&node.name, &name) && node.is_up);
+                if is_up { RUNNING } else { NOT_RUNNING }
             }
+            // The name leads to no particular node, and the cluster responded.
+            Ok((_, None)) => RUNNING,
             Err(EPT_S_NOT_REGISTERED) => NOT_CONFIGURED,
             Err(_) if node_name.is_none() => NOT_RUNNING,
             Err(code) => return Err(code),

@@ -29,7 +29,7 @@ fn resource_utilities_work_with_the_built_in_types() {
         ("Unlettered", "Physical Disk", json!({ "DiskPath": "e" }), None),
         ("Pool", "Storage Pool", json!({}), None),
         ("Address", "IP Address", json!({ "Address": "192.0.2.81" }), None),
-        ("Name", "Network Name", json!({ "Name": "ROLE" }), Some("[Address]")),
+        ("Name", "Network Name", json!({ "Name": "ROLE", "Aliases": "orders" }), Some("[Address]")),
         (
             "App",
             "Generic Application",
@@ -45,8 +45,8 @@ fn resource_utilities_work_with_the_built_in_types() {
         }
     }
     lab.post_and_wait("/resources/Unlettered/online", json!({}));
-    // An address is mapped when it first comes online.
-    lab.post_and_wait("/resources/Address/online", json!({}));
+    // An address is mapped when it first comes online, and a name resolves only while it is online.
+    lab.post_and_wait("/resources/Name/online", json!({}));
     let share = test_dir.path().join("witness");
     std::fs::create_dir(&share).expect("the folder can be created");
     groups::create_resource(&lab, "Cluster Group", "Witness", "File Share Witness", json!({ "SharePath": share }));

@@ -87,7 +87,7 @@ pub(super) const AFTER_HELP: &str = "Exit codes: 0 means success and 2 means inv
 #[derive(Args, Debug, Clone, Default, PartialEq)]
 pub struct Common {
     /// The cluster to connect to. Specify a URL such as http://127.0.0.1:7820 or https://10.0.0.1:7820. You can also
-    /// specify the name of a local cluster or node [default: the newest local cluster]
+    /// specify the name of a local cluster or node, or a role's network name [default: the newest local cluster]
     #[arg(long = "cluster", value_name = "URL", env = "CLUSTER_ENDPOINT", global = true)]
     pub endpoint: Option<String>,
     /// If the cluster has no quorum, fail instead of returning data that might be out of date

@@ -1,4 +1,4 @@
-//! Legacy scripts: the output of each command, and a leading cluster name.
+//! Legacy scripts: the output of each command.
 
 use clap::Parser;
 use expect_test::expect_file;
@@ -62,20 +62,6 @@ fn legacy_command_lines_match_the_golden_log() {
         }
     }
     expect_file!["script.log"].assert_eq(&transcript);
-}
-
-#[test]
-fn leading_name_may_be_the_cluster_or_a_node() {
-    let fake = FakeBackend::new();
-    let status_output = |name: &str| run_lines(&fake, &[&[name, "node", "n1", "/status"]]);
-    for name in [".", "TEST", "test", "n3"] {
-        assert!(status_output(name).contains("n1                   1 Up"), "{}", status_output(name));
-    }
-    let other = status_output("OTHER");
-    assert!(
-        other.contains("[2] 'OTHER' is neither a command nor a local cluster") && other.contains("'TEST'"),
-        "{other}"
-    );
 }
 
 #[test]

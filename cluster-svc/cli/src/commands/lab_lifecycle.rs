@@ -108,7 +108,7 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
 pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
     let mut labs = cluster_lab::running_labs();
     let name = match common.endpoint.as_deref() {
-        Some(endpoint) if !crate::session::is_cluster_name(endpoint) => return Ok(()),
+        Some(endpoint) if cluster_client::resolver::is_address(endpoint) => return Ok(()),
         name => name,
     };
     if let Some(name) = name {

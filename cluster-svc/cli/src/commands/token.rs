@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use cluster_client::resolver::Destination;
 use cluster_client::{rest, tls};
 use cluster_server::rest::auth::{READ_ONLY_TOKENS_KEY, token_digest};
 use cluster_view::RegistryValue;
@@ -107,10 +108,11 @@ async fn create(session: &Session, name: &str) -> Result<()> {
     print_token(session, &token)
 }
 
-/// Prints the token alone on its line, so that a shell can capture it. The JSON also has the address, so that other clients,
-/// such as the PowerShell module, need no discovery of their own.
+/// Prints the token alone on its line, so that a shell can capture it. The JSON also has the address and the node that
+/// `--cluster` leads to, so that other clients, such as the PowerShell module, need no discovery of their own.
 fn print_token(session: &Session, token: &str) -> Result<()> {
-    session.print(&json!({ "Token": token, "Url": session.client.url() }), || token.to_owned())
+    let node = session.destination.as_ref().and_then(Destination::find_node);
+    session.print(&json!({ "Token": token, "Url": session.client.url(), "Node": node }), || token.to_owned())
 }
 
 /// The names of all read-only tokens.

@@ -79,7 +79,9 @@ partial class RemoveClusterCommand
         if (Api.Lab == null) throw new ClusterCmdletException(ERROR_NOT_SUPPORTED, "Only a lab can be removed. For a multi-machine cluster, stop the nodes and delete their folders.");
         var name = ClusterCmdletException.OrDefault(() => Target.Name) ?? Api.Url;
         if (!ShouldProcess(name) || !(Force || ShouldContinue($"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?", "Remove-Cluster"))) return null;
-        Api.Run("down", "--delete");
+        // Given the name, `down` refuses to delete a lab that merely has a role of that name.
+        ClusterProgram.Run(["--cluster=" + (ClusterName ?? Api.Url), "down", "--delete"]);
+        Interlocked.Increment(ref Connection.Changes);
         Connection.ForgetDiscoveries();
         UpdateSystemDrive();
         return null;
@@ -92,6 +94,8 @@ partial class StartClusterCommand
     {
         Connection.ForgetDiscoveries();
         var running = ClusterCmdletException.OrDefault(() => Connection.Find(Name));
+        // A stopped lab takes precedence over another lab's node or role of the same name.
+        if (Name != null && Directory.Exists(LabFolder(Name)) && running?.Lab is { } lab && !Matches(Name, (string)lab["Name"])) running = null;
         if (running == null && Name != null)
         {
             if (!Directory.Exists(LabFolder(Name))) return Connect(Name);

@@ -85,7 +85,7 @@ public sealed class Connection
     internal const int MaxWaitSeconds = 600;
     /// For so long a name means the same cluster, without another discovery.
     const int DiscoveryLifetimeMs = 3000;
-    static readonly ConcurrentDictionary<string, (Connection Connection, long Time)> Discovered = new();
+    static readonly ConcurrentDictionary<string, (Connection Connection, string Node, long Time)> Discovered = new();
     static readonly ConcurrentDictionary<string, Connection> ByAddress = new();
     readonly ConcurrentDictionary<string, CachedResponse> lists = new();
     HttpClient http;
@@ -99,19 +99,35 @@ public sealed class Connection
 
     public Connection(string url, string token) { Url = url; UseToken(token); }
 
-    /// The cluster with this name, node or address; the local one for none, "." and "localhost".
-    public static Connection Find(string name)
+    /// The cluster that `cluster --cluster` finds by this name or address.
+    public static Connection Find(string name) => Discover(name, DiscoveryLifetimeMs).Connection;
+
+    /// The node that has or owns a name; for any other computer, its short name.
+    public static string FindNode(string name)
     {
-        name = name is null or "" or "." || name.Equals("localhost", StringComparison.OrdinalIgnoreCase) ? null
-            : IPAddress.TryParse(name, out _) && !name.Contains(':') ? name + ":7820"
-            : name.Contains(':') ? name : HostName(name);
+        var found = ClusterCmdletException.OrDefault(() => Discover(name, DiscoveryLifetimeMs));
+        if (found.Node == null || found.Node.Equals(HostName(name), StringComparison.OrdinalIgnoreCase)) return HostName(name);
+        // A role may have moved since its name was last resolved.
+        found = Discover(name, maxAgeMs: 0);
+        // Callers go on with the node's name alone, which must not lead them to another lab.
+        return found.Node != null && Find(found.Node) == found.Connection ? found.Node : HostName(name);
+    }
+
+    static (Connection Connection, string Node) Discover(string name, int maxAgeMs)
+    {
         var key = string.Join('\n', name, Variable("CLUSTER_ENDPOINT"), Variable("CLUSTER_TOKEN"));
-        if (Discovered.TryGetValue(key, out var known) && Environment.TickCount64 - known.Time < DiscoveryLifetimeMs) return known.Connection;
-        var found = ClusterProgram.Run(name == null ? ["token"] : ["token", "--cluster=" + name], RPC_S_SERVER_UNAVAILABLE);
+        if (Discovered.TryGetValue(key, out var known) && Environment.TickCount64 - known.Time < maxAgeMs) return (known.Connection, known.Node);
+        JsonNode found;
+        try { found = ClusterProgram.Run(string.IsNullOrEmpty(name) ? ["token"] : ["token", "--cluster=" + name], RPC_S_SERVER_UNAVAILABLE); }
+        catch (ClusterCmdletException error) when (error.ErrorCode == ERROR_INVALID_PARAMETER)
+        {
+            // An unknown name has the same code as in OpenCluster.
+            throw new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, error.Message);
+        }
         var connection = ByAddress.GetOrAdd($"{found["Url"]}\n{Variable("CLUSTER_TOKEN")}", _ => new((string)found["Url"], (string)found["Token"]));
         connection.UseToken((string)found["Token"]);
-        Discovered[key] = (connection, Environment.TickCount64);
-        return connection;
+        Discovered[key] = (connection, (string)found["Node"], Environment.TickCount64);
+        return (connection, (string)found["Node"]);
     }
 
     public static Connection Of(object objectOrName) => (objectOrName as ClusterObject)?.Connection ?? Find(objectOrName?.ToString());
