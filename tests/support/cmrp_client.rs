@@ -15,6 +15,7 @@ use crate::test_dir::TestDir;
 /// How long an answer may take.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const HEADER_BYTES: usize = 16;
+const LAST_FRAGMENT: u8 = 2;
 const REQUEST: u8 = 0;
 const RESPONSE: u8 = 2;
 const FAULT: u8 = 3;
@@ -96,11 +97,22 @@ impl Client {
 
     fn exchange(&mut self, kind: u8, body: &[u8]) -> (u8, Vec<u8>) {
         self.send(kind, body);
+        let (mut head, mut response) = self.receive_fragment();
+        while head[3] & LAST_FRAGMENT == 0 {
+            let (next_head, fragment) = self.receive_fragment();
+            // Every fragment repeats the eight bytes that precede the results.
+            response.extend(&fragment[8..]);
+            head = next_head;
+        }
+        (head[2], response)
+    }
+
+    fn receive_fragment(&mut self) -> ([u8; HEADER_BYTES], Vec<u8>) {
         let mut head = [0; HEADER_BYTES];
         self.stream.read_exact(&mut head).expect("an answer");
         let mut response = vec![0; usize::from(u16::from_le_bytes([head[8], head[9]])) - HEADER_BYTES];
         self.stream.read_exact(&mut response).expect("the whole answer");
-        (head[2], response)
+        (head, response)
     }
 }
 
@@ -199,9 +211,10 @@ pub fn start_cmrp_demo(test_dir: &TestDir, args: &[&str]) -> (Lab, SocketAddr) {
 }
 
 /// An NDR string parameter.
-pub struct Text(pub &'static str);
+#[derive(Clone, Copy)]
+pub struct Text<'a>(pub &'a str);
 
-impl Encode for Text {
+impl Encode for Text<'_> {
     fn encode(&self, writer: &mut Writer) {
         self.0.encode(writer);
     }
