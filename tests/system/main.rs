@@ -21,6 +21,7 @@ mod forecasts;
 mod group_dependencies;
 mod growing_lab;
 mod history;
+mod interface_parity;
 mod invalid_requests;
 mod json_output;
 mod lab_independence;

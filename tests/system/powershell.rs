@@ -32,12 +32,7 @@ struct Shell(TestDir);
 impl Shell {
     fn new() -> Shell {
         let shell = Shell(TestDir::new());
-        // The tests share the compiled module, but not the caches of pwsh, which two processes must not write at once.
-        let (shared, cache) = (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), shell.0.path().join("cache"));
-        for folder in [&shared, &cache] {
-            fs::create_dir_all(folder).expect("the folder can be created");
-        }
-        symlink(shared, cache.join("wolfden")).expect("the link can be created");
+        create_cache(&shell.0);
         shell
     }
 
@@ -99,6 +94,17 @@ impl Drop for Shell {
             lab::signal(process.id, Signal::KILL);
         }
     }
+}
+
+/// Creates a test's `XDG_CACHE_HOME`. The tests share the compiled module, but not the caches of pwsh, which two
+/// processes must not write at once.
+pub(crate) fn create_cache(test_dir: &TestDir) -> PathBuf {
+    let (shared, cache) = (Path::new(env!("CARGO_TARGET_TMPDIR")).join("powershell"), test_dir.path().join("cache"));
+    for folder in [&shared, &cache] {
+        fs::create_dir_all(folder).expect("the folder can be created");
+    }
+    symlink(shared, cache.join("wolfden")).expect("the link can be created");
+    cache
 }
 
 fn search_path() -> std::ffi::OsString {
