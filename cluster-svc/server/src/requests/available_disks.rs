@@ -21,7 +21,6 @@ use cluster_engine::state::{ClusterState, Resource};
 use cluster_node::shared_storage;
 use cluster_view::{DiskView, SharedVolumeView};
 use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
-use resapi_sys_mock::property_list::{self, Value};
 
 use super::backend::Backend;
 
@@ -117,25 +116,6 @@ pub(crate) async fn identity(backend: &dyn Backend, state: &ClusterState, object
         return access_storage(move || selector.identity(&shared_dir)).await.ok().flatten();
     }
     selector.identity(&shared_dir)
-}
-
-/// The value of a private property that Windows fills in by itself. It is not stored, so it cannot outlast a new `DiskPath`.
-pub(crate) fn identity_property(disk: &DiskIdentity, name: &str) -> Option<Value> {
-    match name {
-        "DiskSignature" => Some(Value::Dword(disk.signature)),
-        "DiskIdGuid" => Some(Value::Sz(disk.id_in_braces())),
-        _ => None,
-    }
-}
-
-/// A list of private properties with the disk's identity filled in; `None` if the list is malformed.
-pub(super) fn with_identity(list: &[u8], disk: &DiskIdentity) -> Option<Vec<u8>> {
-    let mut properties = Vec::new();
-    for property in property_list::parse(list).ok()? {
-        let value = identity_property(disk, &property.name).or_else(|| property.value().ok())?;
-        properties.push((property.name, value));
-    }
-    Some(property_list::build(properties))
 }
 
 /// Calls `read`, on a thread that may hang, with the shared directory, the folders that resources use as disks, and the

@@ -31,7 +31,7 @@ use resmon::local_registry::LocalRegistry;
 use resmon::protocol::{CONTROL_AS_USER, ControlReply};
 
 use super::backend::{Backend, NodeSnapshot};
-use super::{available_disks, lookup, objects, properties};
+use super::{available_disks, derived_properties, lookup, objects, properties};
 
 /// How long a control waits for a resource that was just created to be opened by its monitor.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -159,8 +159,7 @@ pub(super) async fn control_as(
     };
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && code == CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES
-        && let Some(disk) = available_disks::identity(backend, &snapshot.state, target).await
-        && let Some(list) = available_disks::with_identity(output, &disk)
+        && let Some(list) = derived_properties::fill_in(backend, &snapshot.state, target, output).await
     {
         *output = list;
     }
@@ -385,7 +384,11 @@ fn read_control(context: ViewContext<'_>, target: &Object, operation: u32) -> Re
             text(&objects::network_name(state, &info.type_name))
         }
         // There is no domain, so the FQDN is the plain name.
-        operation::GET_FQDN if is_kind(&[Kind::Cluster]) => text(&info.name),
+        operation::GET_FQDN if is_kind(&[Kind::Cluster]) => match std::env::var("USERDNSDOMAIN") {
+            // The PowerShell modules take the domain from the same variable.
+            Ok(domain) if !domain.is_empty() => text(&format!("{}.{domain}", info.name)),
+            Ok(_) | Err(_) => text(&info.name),
+        },
         GET_NETWORK_NAME if is_kind(&[Kind::Resource]) => match target {
             Object::Resource(id) => {
                 match state.resources.get(id).and_then(|resource| provider_network_name(state, resource)) {

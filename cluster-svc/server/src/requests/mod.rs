@@ -20,6 +20,7 @@ pub(crate) mod authorization;
 pub(crate) mod available_disks;
 pub mod backend;
 pub mod control_codes;
+pub(crate) mod derived_properties;
 mod node_backend;
 pub(crate) mod notification_filters;
 mod notifications;

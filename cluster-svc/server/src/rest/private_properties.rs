@@ -35,8 +35,8 @@ use tokio::time::Instant;
 use super::error::ApiResult;
 use super::forward::Hop;
 use super::{Api, consistency};
-use crate::requests::available_disks;
 use crate::requests::control_codes::{control_code, operation};
+use crate::requests::derived_properties;
 
 /// How long a read waits for libraries; for all resources, [`READ_TIMEOUT_PER_RESOURCE`] longer for each.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
@@ -115,17 +115,11 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
         false => None,
     };
     if let Some(Ok(described)) = &mut answer {
-        fill_in_disk_identity(api, &object, described).await?;
+        fill_in_derived_values(api, &object, described).await?;
     }
     api.read_state(|context| match answer {
         Some(Ok(described)) => {
-            let mut views = to_views(described, &stored(context.state, &object));
-            if let Some(view) = views.get_mut("Network")
-                && view.value == ""
-                && let Some(network) = network_of_address(context.state, &object)
-            {
-                view.value = network.into();
-            }
+            let views = to_views(described, &stored(context.state, &object));
             PrivateProperties { views, note: None }
         }
         Some(Err(error)) => PrivateProperties::only_stored(context.state, &object, &error.refusal.message),
@@ -134,29 +128,19 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
     .await
 }
 
-async fn fill_in_disk_identity(api: &Api, object: &Object, described: &mut [Description]) -> ApiResult<()> {
-    // Most resources are not disks, and need no snapshot.
-    if !described.iter().any(|property| property.name == "DiskSignature") {
+async fn fill_in_derived_values(api: &Api, object: &Object, described: &mut [Description]) -> ApiResult<()> {
+    // Most resources have none, and need no snapshot.
+    if !described.iter().any(|property| derived_properties::NAMES.contains(&property.name.as_str())) {
         return Ok(());
     }
     let state = api.backend.snapshot().await?.state;
-    let Some(disk) = available_disks::identity(&*api.backend, &state, object).await else { return Ok(()) };
+    let mut derived = derived_properties::of(&*api.backend, &state, object).await;
     for property in described {
-        if let Some(value) = available_disks::identity_property(&disk, &property.name) {
+        if let Some(value) = derived.remove(property.name.as_str()) {
             property.value = Some(value);
         }
     }
     Ok(())
-}
-
-/// The network of an address resource, which Windows fills in by itself.
-fn network_of_address<'a>(state: &'a ClusterState, object: &Object) -> Option<&'a str> {
-    match object {
-        Object::Resource(id) if has_type(state, object, ["IP Address", "IPv6 Address"]) => {
-            Some(&state.network_of_address(state.resources.get(id)?)?.name)
-        }
-        _ => None,
-    }
 }
 
 /// What the object's library says of its private properties; nothing for an object without one.
