@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use cluster_api::call::{EntryPoint, Status};
 use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
 use resmon::protocol::{CALL_IS_ALIVE, CALL_LOOKS_ALIVE};
-use resmon_verifier::protocol::{Fault, Kind, Point};
+use resmon_verifier::protocol::{Fault, Kind, Point, ThreadState};
 
 use super::control_cases::read_private_properties;
 use super::fixture::{CaseFixture, expect_status, quiet_timing};
@@ -49,6 +49,14 @@ fn wait_for_hold(harness: &mut Harness, timeout: Duration, is_over: impl Fn(&Har
     Ok(harness.progress()?.is_holding)
 }
 
+/// If a worker is held, lets the entry point that started it return first.
+///
+/// On a busy computer, the worker may reach its hold sooner. Terminate would then overtake the entry point, and the
+/// monitor would terminate a second time, which hides what the first Terminate missed.
+fn let_entry_point_return(harness: &mut Harness, held_at: &Point) -> Result<()> {
+    if held_at.is_on_worker { harness.wait_until_idle() } else { Ok(()) }
+}
+
 /// Calls an entry point beside the held thread, and lets that go if the call cannot end without it.
 fn overlap(harness: &mut Harness, id: u128, entry: EntryPoint) -> Result<Status> {
     let request = harness.start_call(id, entry);
@@ -71,6 +79,17 @@ fn release(harness: &mut Harness) -> Result<()> {
     harness
         .wait_until(RESPONSE_TIMEOUT, |harness| Ok(harness.activity()?.threads.iter().all(|thread| thread.is_worker)))
         .map(drop)
+}
+
+/// Lets the threads finish that Online has started since `before`, and that Terminate has not stopped.
+///
+/// Otherwise, such a thread would act during the next schedule, which would be blamed for it.
+fn finish_workers(harness: &mut Harness, before: &[ThreadState]) -> Result<()> {
+    let is_left_over = |thread: &ThreadState| {
+        thread.stack.entry_point == "Online" && before.iter().all(|earlier| earlier.id != thread.id)
+    };
+    let have_ended = |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(is_left_over));
+    harness.wait_until_or_idle(STEADY_TIME * 2, have_ended).map(drop)
 }
 
 fn both_sides(
@@ -101,6 +120,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
     let footprint = Footprint::learn(&mut harness, id)?;
     let points = fixture.choose(footprint.points.clone(), MAX_ONLINE_POINTS);
     let interrupt = |harness: &mut Harness, point: &Point, fault: Fault| {
+        let threads = harness.activity()?.threads;
         harness.arm(fault)?;
         let request = harness.start_call(id, EntryPoint::Online);
         if !wait_for_hold(harness, RESPONSE_TIMEOUT, |harness| harness.has_outcome(id, request))? {
@@ -110,6 +130,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
                 &Status::Online,
             )?;
         }
+        let_entry_point_return(harness, point)?;
         overlap(harness, id, EntryPoint::Terminate)?;
         let closes =
             point.is_on_worker && matches!(fault, Fault::Hold { is_after: true, .. }) && harness.progress()?.is_holding;
@@ -123,6 +144,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
             // A call that Terminate has overtaken cannot know of it; the monitor terminates again.
             harness.terminate(id)?;
         }
+        finish_workers(harness, &threads)?;
         expect_gone(harness, &footprint, "Terminate has overlapped Online")
     };
     let before = harness.holdings()?;
@@ -197,6 +219,7 @@ fn against_offline(fixture: &CaseFixture, harness: &mut Harness, id: u128, footp
         harness.arm(fault)?;
         let request = harness.start_call(id, EntryPoint::Offline);
         wait_for_hold(harness, RESPONSE_TIMEOUT, |harness| harness.has_outcome(id, request))?;
+        let_entry_point_return(harness, point)?;
         overlap(harness, id, EntryPoint::Terminate)?;
         release(harness)?;
         if !point.is_on_worker {

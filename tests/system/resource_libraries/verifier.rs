@@ -326,6 +326,24 @@ fn nine_in_ten_independently_planted_faults_are_found_with_a_line() {
     });
 }
 
+/// The loop stands in for a busy computer, on which a worker can get far before Online returns.
+#[test]
+fn worker_that_outlives_terminate_is_found_even_if_online_returns_late() {
+    let test_dir = TestDir::new();
+    let original = std::fs::read_to_string(fixture("planted_faults/job_queue.c")).expect("the fixture is readable");
+    let delayed = original.replace(
+        "return start_worker(id, online_thread);",
+        "DWORD result = start_worker(id, online_thread); for (int64_t end = now_ms() + 30; now_ms() < end;) {} return result;",
+    );
+    assert_ne!(delayed, original);
+    let source = test_dir.path().join("job_queue.c");
+    std::fs::write(&source, delayed).expect("the file can be written");
+
+    let library = artifacts::c_library_with(&source, test_dir.path(), &["-g"]);
+    let (_, found) = findings_in_type(&library, "Job Queue", "terminate_skips_worker", "schedules of Online");
+    assert!(found.iter().any(|finding| finding["Rule"] == "still-running"), "{found:#?}");
+}
+
 #[test]
 fn types_without_their_planted_faults_raise_no_false_alarm() {
     let test_dir = TestDir::new();
