@@ -13,7 +13,7 @@ packages=(
     wine wine64 gcc-mingw-w64-x86-64 g++-mingw-w64-x86-64 mingw-w64-x86-64-dev lld # Windows resource DLLs
     iproute2 nftables tcpdump iputils-arping curl openssl procps python3     # nodes in network namespaces
     samba smbclient samba-testsuite chromium-headless-shell                  # File Server, foreign clients, the dashboard
-    postgresql                                                               # examples/postgresql
+    postgresql                                                               # examples/postgresql-resource
 )
 [[ " $* " != *" --long "* ]] || packages+=(corosync etcd-server pacemaker pacemaker-cli-utils mmdebstrap) # the benchmark, a new Debian
 [[ " $* " != *" --long "* ]] || packages+=(crossbuild-essential-arm64 crun podman slirp4netns python3-venv) # other platforms

@@ -5,8 +5,8 @@
 
 use std::cmp::Ordering;
 
-use cluster_api::registry::{Batch, Command, Comparison, Value, ValueType};
 use serde::{Deserialize, Serialize};
+use wolfden_api::registry::{Batch, Command, Comparison, Value, ValueType};
 
 use crate::error::{BatchError, Error};
 use crate::file_time::FileTime;

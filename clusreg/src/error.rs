@@ -3,8 +3,8 @@
 //! A refusal carries its facts, the Win32 code a program on Windows would see, and a message that says what to do.
 //! Nothing has changed when one is returned.
 
-use cluster_api::codes::win32;
-use cluster_api::registry::Comparison;
+use wolfden_api::codes::win32;
+use wolfden_api::registry::Comparison;
 
 use crate::limits;
 

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use cluster_api::names;
-use cluster_api::registry::Value;
+use wolfden_api::names;
+use wolfden_api::registry::Value;
 
 use crate::error::Error;
 use crate::file_time::FileTime;

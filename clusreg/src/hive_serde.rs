@@ -4,9 +4,9 @@
 //! it needs no recursion, so that no input can exhaust the stack. Input is validated like any change: names, limits,
 //! duplicates.
 
-use cluster_api::registry::Value;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use wolfden_api::registry::Value;
 
 use crate::file_time::FileTime;
 use crate::hive::{Hive, Node};

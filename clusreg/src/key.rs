@@ -1,6 +1,6 @@
 //! Reading one key: its values, subkeys and statistics.
 
-use cluster_api::registry::Value;
+use wolfden_api::registry::Value;
 
 use crate::file_time::FileTime;
 use crate::hive::Node;

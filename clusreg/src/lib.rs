@@ -2,7 +2,7 @@
 //!
 //! This is what Windows loads as `HKLM\Cluster`: the durable source of truth for a cluster's configuration (reference
 //! 06). A [`Hive`] is the in-memory tree, pure data without files, clocks or threads. It changes only through a
-//! [`Batch`](cluster_api::registry::Batch), which is applied atomically or refused with an [`Error`] that has a Win32
+//! [`Batch`](wolfden_api::registry::Batch), which is applied atomically or refused with an [`Error`] that has a Win32
 //! code. [`Hive::apply`] returns the [`Change`]s that it made.
 //! [`reg_text`] reads and writes the `.reg` format.
 //! The `store` feature adds the `store` module, which keeps hives and other records on disk; the engine and the
@@ -10,8 +10,8 @@
 //!
 //! ```
 //! use clusreg::{FileTime, Hive};
-//! use cluster_api::codes::win32::ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED;
-//! use cluster_api::registry::{Batch, Value};
+//! use wolfden_api::codes::win32::ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED;
+//! use wolfden_api::registry::{Batch, Value};
 //!
 //! let mut hive = Hive::new();
 //! let batch = Batch::at("").create_key("Groups\\{1}").set_value("Name", Value::sz("SQL"));

@@ -1,13 +1,13 @@
 //! Names and paths: valid key names, name comparison and path parsing.
 //!
-//! Names are case-preserving and case-insensitive, as defined in `cluster_api::names`. The tree is ordered by the
+//! Names are case-preserving and case-insensitive, as defined in `wolfden_api::names`. The tree is ordered by the
 //! folded form.
 //!
 //! Control characters are refused in all names, which Windows does not do: they would make the text forms ambiguous.
 
 use std::sync::Arc;
 
-use cluster_api::names::with_folded;
+use wolfden_api::names::with_folded;
 
 use crate::error::Error;
 use crate::limits;
@@ -111,8 +111,8 @@ pub(crate) fn shorten(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER};
     use proptest::prelude::*;
+    use wolfden_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER};
 
     use super::*;
 

@@ -3,7 +3,7 @@
 //! This is not the `.reg` form (see [`crate::reg_text`]); it is made for one value on one line. What `Display` shows
 //! can be typed in again for strings, numbers and bytes.
 
-use cluster_api::registry::{LIST_SEPARATOR, Value, ValueType};
+use wolfden_api::registry::{LIST_SEPARATOR, Value, ValueType};
 
 use crate::error::Error;
 use crate::limits;
@@ -11,7 +11,7 @@ use crate::name::shorten;
 
 /// Reads a type: `REG_DWORD`, `dword` in any case, or a number.
 pub fn parse_value_type(text: &str) -> Result<ValueType, Error> {
-    let wanted = cluster_api::names::fold(text.trim());
+    let wanted = wolfden_api::names::fold(text.trim());
     let is_named = |name: &str| name == wanted || name.strip_prefix("REG_") == Some(&wanted);
     if let Some((kind, _)) = ValueType::NAMES.iter().find(|(_, name)| is_named(name)) {
         return Ok(*kind);

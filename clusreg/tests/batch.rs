@@ -1,11 +1,11 @@
 //! Batches: every command and condition of reference 06.4, and what is left behind when one fails.
 
 use clusreg::{BatchError, Change, ChangeKind, Error, FileTime, Hive};
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND,
     ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER,
 };
-use cluster_api::registry::{Batch, Command, Value};
+use wolfden_api::registry::{Batch, Command, Value};
 
 const BEFORE: FileTime = FileTime(100);
 const NOW: FileTime = FileTime(200);

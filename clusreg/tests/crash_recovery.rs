@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use clusreg::store::{Db, HiveStore, TreeOp};
 use clusreg::{FileTime, Hive};
-use cluster_api::registry::{Batch, Value};
+use wolfden_api::registry::{Batch, Value};
 
 const FOLDER_VARIABLE: &str = "CLUSREG_KILL_FOLDER";
 const SEED_VARIABLE: &str = "CLUSREG_KILL_SEED";

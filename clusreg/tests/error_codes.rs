@@ -1,11 +1,11 @@
 //! Refusal codes, checked against the reference table.
 
 use clusreg::Error;
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_BAD_PATHNAME, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND,
     ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_NOT_ENOUGH_MEMORY,
 };
-use cluster_api::registry::Comparison;
+use wolfden_api::registry::Comparison;
 
 const TABLE: &str = include_str!("../../docs/reference/data/errors.csv");
 

@@ -1,10 +1,10 @@
 //! The hive as data: reading, limits, the serde form, diffs and invariants.
 
 use clusreg::{Difference, FileTime, Hive, KeyInfo, limits};
-use cluster_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_NOT_ENOUGH_MEMORY};
-use cluster_api::names::fold;
-use cluster_api::registry::{Batch, Value};
 use proptest::prelude::*;
+use wolfden_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_NOT_ENOUGH_MEMORY};
+use wolfden_api::names::fold;
+use wolfden_api::registry::{Batch, Value};
 
 use crate::strategies;
 
@@ -121,7 +121,7 @@ fn limits_are_enforced_at_their_boundaries() {
     );
     let mut many = Batch::at("");
     many.commands =
-        vec![cluster_api::registry::Command::DeleteValue { name: String::new() }; limits::MAX_BATCH_COMMANDS];
+        vec![wolfden_api::registry::Command::DeleteValue { name: String::new() }; limits::MAX_BATCH_COMMANDS];
     assert_accepted(&many);
     assert_refused(&empty, &many.delete_value(""), None, ERROR_INVALID_PARAMETER);
     let mut large = Batch::at("");

@@ -2,9 +2,9 @@
 
 use clusreg::reg_text::{decode, encode, export, import};
 use clusreg::{FileTime, Hive};
-use cluster_api::registry::{Batch, Command, Value, ValueType};
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
+use wolfden_api::registry::{Batch, Command, Value, ValueType};
 
 use crate::strategies;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use clusreg::store::{Db, HIVE_TREE, HiveStore, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, Record, StoreError, TreeOp};
 use clusreg::{FileTime, Hive, limits};
-use cluster_api::registry::{Batch, Value};
 use proptest::prelude::*;
 use tempfile::TempDir;
+use wolfden_api::registry::{Batch, Value};
 
 use crate::strategies;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clusreg::store::{Db, HiveStore, StoreError, TreeOp};
 use clusreg::{FileTime, Hive};
-use cluster_api::registry::{Batch, Value};
+use wolfden_api::registry::{Batch, Value};
 
 const COMMITS: u64 = 30;
 /// Far more than an open takes; a store that takes longer hangs.

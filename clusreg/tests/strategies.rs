@@ -1,9 +1,9 @@
 //! Random batches and hives for property tests, using few names so that they collide.
 
 use clusreg::{FileTime, Hive};
-use cluster_api::registry::{Batch, Command, Value, ValueType};
 use proptest::collection::vec;
 use proptest::prelude::*;
+use wolfden_api::registry::{Batch, Command, Value, ValueType};
 
 pub(crate) fn key_path() -> impl Strategy<Value = String> {
     let name = prop_oneof![

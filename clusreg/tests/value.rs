@@ -1,9 +1,9 @@
 //! Values: the bytes of each type, readers that take what programs really write, and the text form.
 
 use clusreg::Error;
-use cluster_api::codes::win32::ERROR_INVALID_DATA;
-use cluster_api::registry::{Value, ValueType};
 use proptest::prelude::*;
+use wolfden_api::codes::win32::ERROR_INVALID_DATA;
+use wolfden_api::registry::{Value, ValueType};
 
 #[test]
 fn encodings_match_windows() {

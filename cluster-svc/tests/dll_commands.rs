@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::OnceLock;
 
-use cluster_api::codes::win32::{ERROR_REVISION_MISMATCH, ERROR_SUCCESS};
 use serde_json::Value;
+use wolfden_api::codes::win32::{ERROR_REVISION_MISMATCH, ERROR_SUCCESS};
 
 use crate::support::{compile_library, misbehave_library, workspace_root};
 
 /// The library of `examples/hello-resource`; cargo says where it is.
 fn hello_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| c_fixtures::dependency_library("hello_resource"))
+    BUILT.get_or_init(|| wolfden_c_fixtures::dependency_library("hello_resource"))
 }
 
 fn rule_breaking_library() -> &'static Path {
@@ -182,7 +182,7 @@ fn verdicts(library: &Path, fault: &str, only: &str) -> Vec<(String, String, Str
     cases.iter().map(|case| (field(case, "Name"), field(case, "Verdict"), field(case, "Text"))).collect()
 }
 
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn every_case_is_failed_by_some_fault() {
     let library = rule_breaking_library();

@@ -5,12 +5,12 @@ use std::ffi::OsString;
 use std::ops::Deref;
 use std::time::Duration;
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_NETNAME_REGISTER_DNS_RECORDS;
-use cluster_engine::state::properties::{Profile, Timing};
-use cluster_lab::{LabOptions, RunningLab};
-use cluster_node::security::api_token::Token;
 use serde_json::{Value, json};
-use test_wait::{holds_within, holds_within_async};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_NETNAME_REGISTER_DNS_RECORDS;
+use wolfden_engine::state::properties::{Profile, Timing};
+use wolfden_lab::{LabOptions, RunningLab};
+use wolfden_node::security::api_token::Token;
+use wolfden_test_wait::{holds_within, holds_within_async};
 
 use crate::support::rest_api::RestApi;
 use crate::support::runtime;
@@ -104,7 +104,7 @@ fn processes_using(directory: &str) -> BTreeSet<String> {
     pids.filter(mentions_directory).collect()
 }
 
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn lab_recovers_from_faults_and_leaves_no_process() {
     runtime().block_on(async {
@@ -193,7 +193,7 @@ fn control_codes_are_logged_only_with_log_resource_controls() {
     });
 }
 
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn lab_resumes_from_its_directory() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
@@ -334,7 +334,7 @@ fn lab_leaves_no_nodes_after_sigterm_or_sigkill() {
 fn lab_of_a_named_version_has_its_real_heartbeats_unless_lab_timing_is_asked_for() {
     runtime().block_on(async {
         for (timing, detection_ms) in [(None, 5_000), (Some(Timing::Lab), 1_000)] {
-            let profile = Profile { windows: Some(cluster_api::WindowsVersion::Server2012R2), timing };
+            let profile = Profile { windows: Some(wolfden_api::WindowsVersion::Server2012R2), timing };
             let harness = TestLab::start(LabOptions { profile, ..options(1, None) }).await;
             let cluster = harness.get("/cluster").await;
             assert_eq!((&cluster["WindowsVersion"], &cluster["DetectionMs"]), (&json!("2012R2"), &json!(detection_ms)));

@@ -7,11 +7,11 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
-use cluster_node::security::api_token::Token;
-use cluster_server::startup::ReadyLine;
 use serde_json::{Value, json};
-use test_wait::holds_within_async;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
+use wolfden_node::security::api_token::Token;
+use wolfden_server::startup::ReadyLine;
+use wolfden_test_wait::holds_within_async;
 
 use crate::support::rest_api::RestApi;
 use crate::support::{misbehave_library, runtime};

@@ -6,10 +6,10 @@ use std::ops::Deref;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use cluster_node::lifecycle::process_files::{self, NodeProcess};
-use cluster_node::security::api_token::Token;
-use cluster_server::startup::ReadyLine;
 use serde_json::{Value, json};
+use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_node::security::api_token::Token;
+use wolfden_server::startup::ReadyLine;
 
 use crate::support::rest_api::RestApi;
 use crate::support::{files_below, runtime};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::codes::control;
-use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
 use resapi_sys_mock::call_guard::forbidden_calls::{CONTROL_CODES, CallSite, EntryPoint, FUNCTIONS, Usage, check_call};
+use wolfden_api::codes::control;
+use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
 const AVOID_CALLS: &str = include_str!("../../docs/reference/data/avoid-calls.csv");
 const ALL_FUNCTIONS: [&str; 2] = [

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::codes::{control, win32};
+use wolfden_api::codes::{control, win32};
 
 const CONTROL_CODES: &str = include_str!("../../docs/reference/data/control-codes.csv");
 const ERRORS: &str = include_str!("../../docs/reference/data/errors.csv");

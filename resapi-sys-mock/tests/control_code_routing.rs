@@ -1,7 +1,7 @@
 //! The routing of each of the 310 control codes, checked against the reference table.
 
-use cluster_api::codes::control;
-use cluster_api::codes::routing::{Fallback, Route, route};
+use wolfden_api::codes::control;
+use wolfden_api::codes::routing::{Fallback, Route, route};
 
 const CONTROL_CODES: &str = include_str!("../../docs/reference/data/control-codes.csv");
 

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::ptr::null_mut;
 use std::sync::Mutex;
 
-use cluster_api::codes::win32::{
-    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_GEN_FAILURE, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE,
-    ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_REVISION_MISMATCH,
-};
 use resapi_sys_mock::abi::{HKEY, LONG, REG_BINARY, REG_DWORD, REG_SZ};
 use resapi_sys_mock::host::{HOST_TABLE_V1_BYTES, HOST_TABLE_VERSION, Host, HostClient, HostTable, Value, table};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::{
+    ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_GEN_FAILURE, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE,
+    ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_REVISION_MISMATCH,
+};
 
 /// One key, number 1, whose values are all that is stored; the value "panic" panics when it is read.
 struct SingleKeyHost {

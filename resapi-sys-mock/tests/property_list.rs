@@ -1,8 +1,8 @@
 //! The binary property list: the worked example of the reference byte for byte, round trips, and bytes from anybody.
 
-use cluster_api::codes::win32::ERROR_INVALID_DATA;
 use proptest::prelude::*;
 use resapi_sys_mock::property_list::{self, Format, ListError, ListErrorKind, Value, syntax};
+use wolfden_api::codes::win32::ERROR_INVALID_DATA;
 
 /// Reference 04.2, "Worked example, 100 bytes".
 #[test]

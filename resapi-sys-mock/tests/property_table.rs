@@ -4,9 +4,6 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use cluster_api::codes::win32::{
-    ERROR_BAD_ARGUMENTS, ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
-};
 use resapi_sys_mock::abi::{
     LPWSTR, REG_BINARY, REG_DWORD, REG_SZ, RESUTIL_LARGEINT_DATA, RESUTIL_PROPERTY_ITEM, RESUTIL_PROPERTY_ITEM_0,
 };
@@ -14,6 +11,9 @@ use resapi_sys_mock::export::memory;
 use resapi_sys_mock::property_list::{self, Format, Value};
 use resapi_sys_mock::property_table::{Store, StoredValue, Table, ValidatedProperty, parameter_block};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::{
+    ERROR_BAD_ARGUMENTS, ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
+};
 
 const READ_ONLY: u32 = 1;
 const REQUIRED: u32 = 2;

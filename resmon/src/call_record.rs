@@ -10,7 +10,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use cluster_api::Guid;
+use wolfden_api::Guid;
 
 use crate::mutex::lock;
 use crate::platform;

@@ -6,11 +6,11 @@
 //! monitor that hosts the resource saves and restores the content.
 #![forbid(unsafe_code)]
 
-use cluster_api::Refusal;
-use cluster_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
 use resapi_sys_mock::abi::REG_SZ;
 use resapi_sys_mock::wide;
+use wolfden_api::Refusal;
+use wolfden_api::checkpoint::{CONTENT_VALUE, KEY_VALUE, path};
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
 
 use crate::instance::default_controls::RegistryFn;
 use crate::local_registry::LocalRegistry;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use cluster_api::Refusal;
+use wolfden_api::Refusal;
 use wolfden_os::admission::blocking;
 
 use crate::protocol::{FRAMES, FromMonitor, HELLO_FRAMES, RegistryCall, RegistryResponse, ToMonitor, VERSION};

@@ -13,12 +13,12 @@
 
 use std::collections::VecDeque;
 
-use cluster_api::call::{Arguments, Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
-use cluster_api::codes::win32::{
+use wolfden_api::call::{Arguments, Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
+use wolfden_api::codes::win32::{
     ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE,
     ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
-use cluster_api::{Guid, Level};
+use wolfden_api::{Guid, Level};
 
 use crate::log_line;
 use crate::protocol::{FromMonitor, LogComponent, RequestId, ToMonitor};

@@ -77,8 +77,8 @@ pub fn run(address: SocketAddr, token: String) -> ExitCode {
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let mut arguments = arguments.into_iter().peekable();
     #[cfg(all(unix, feature = "verifier"))]
-    if arguments.next_if(|argument| argument == resmon_verifier::supervisor::ARGUMENT).is_some() {
-        return resmon_verifier::supervisor::main(arguments);
+    if arguments.next_if(|argument| argument == wolfden_verifier::supervisor::ARGUMENT).is_some() {
+        return wolfden_verifier::supervisor::main(arguments);
     }
     let token = dll::environment::take(protocol::TOKEN_VARIABLE);
     let error = match arguments.next().as_ref().and_then(|arg| arg.to_str()) {
@@ -86,7 +86,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         #[cfg(windows)]
         Some("--hold") => return wine_session::keeper::run(),
         #[cfg(windows)]
-        Some(generic_service::wrapper_command::SERVICE_AS_OPTION) => return platform::run_service(),
+        Some(wolfden_generic_service::wrapper_command::SERVICE_AS_OPTION) => return platform::run_service(),
         Some("--connect") => match (parse_address(&mut arguments), token) {
             (Ok(address), Some(token)) => {
                 dll::verifier::init();

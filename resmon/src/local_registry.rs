@@ -16,7 +16,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use clusreg::{FileTime, Hive, reg_text};
-use cluster_api::registry::Batch;
+use wolfden_api::registry::Batch;
 
 use crate::platform::private_file;
 use crate::wine_session::{KeyValues, SessionClient};

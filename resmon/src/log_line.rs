@@ -6,8 +6,8 @@
 //! holds the other end of those pipes; it never crosses this module.
 #![forbid(unsafe_code)]
 
-use cluster_api::{Guid, Level};
 use resapi_sys_mock::abi::{LOG_INFORMATION, LOG_SEVERE, LOG_WARNING};
+use wolfden_api::{Guid, Level};
 
 use crate::protocol::{FromMonitor, LogComponent};
 

@@ -23,9 +23,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_api::call::{EntryPoint, OpenSpec, Status, TypeSpec};
-use cluster_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_NOT_ENOUGH_MEMORY};
-use cluster_api::{Guid, Level, Refusal};
+use wolfden_api::call::{EntryPoint, OpenSpec, Status, TypeSpec};
+use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_NOT_ENOUGH_MEMORY};
+use wolfden_api::{Guid, Level, Refusal};
 
 use self::driver::RealTimeDriver;
 use self::injected_faults::InjectedFaults;

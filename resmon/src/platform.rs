@@ -118,8 +118,8 @@ mod system {
     /// The built-in types that need Windows.
     pub(crate) fn built_in_types() -> Vec<BuiltIn> {
         vec![BuiltIn {
-            dll_names: generic_service::DLL_NAMES,
-            startup: generic_service::STARTUP,
+            dll_names: wolfden_generic_service::DLL_NAMES,
+            startup: wolfden_generic_service::STARTUP,
             bind: resapi::ffi::bind_host,
         }]
     }
@@ -128,11 +128,16 @@ mod system {
     pub(crate) fn init_built_in_types(node: String, shared_dir: PathBuf, _run_dir: PathBuf) -> Result<(), InitError> {
         let executable = std::env::current_exe().map_err(InitError::OwnPath)?;
         let (shared_dir, program) = (native_path(&shared_dir), executable.display().to_string());
-        generic_service::init(generic_service::NodeEnvironment { node, shared_dir, program, system: &Windows });
+        wolfden_generic_service::init(wolfden_generic_service::NodeEnvironment {
+            node,
+            shared_dir,
+            program,
+            system: &Windows,
+        });
         Ok(())
     }
 
-    /// Runs a service under a network name, see [`generic_service::wrapper_command`].
+    /// Runs a service under a network name, see [`wolfden_generic_service::wrapper_command`].
     pub(crate) fn run_service() -> ExitCode {
         match run_under_network_name() {
             Ok(code) => ExitCode::from(u8::try_from(code).unwrap_or(u8::MAX)),

@@ -15,10 +15,10 @@ mod trace;
 
 use std::path::PathBuf;
 
-use cluster_api::call::{Arguments, EntryPoint, Status, StatusDetails, TypeSpec};
-use cluster_api::frame::FrameCodec;
-use cluster_api::{Guid, Level, Refusal};
 use serde::{Deserialize, Serialize};
+use wolfden_api::call::{Arguments, EntryPoint, Status, StatusDetails, TypeSpec};
+use wolfden_api::frame::FrameCodec;
+use wolfden_api::{Guid, Level, Refusal};
 
 pub use self::trace::{FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault, TraceKind, TraceOutcome, TraceRecord};
 
@@ -26,8 +26,8 @@ pub use self::trace::{FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault, Tra
 pub const VERSION: u32 = {
     // This file and the types that it shares with the engine define the protocol, so their digest is the version: a
     // Windows monitor built from older sources than the service is rejected instead of misunderstood.
-    let shared = cluster_api::digest(cluster_api::call::DIGEST, include_bytes!("protocol/trace.rs"));
-    cluster_api::digest(shared, include_bytes!("protocol.rs"))
+    let shared = wolfden_api::digest(wolfden_api::call::DIGEST, include_bytes!("protocol/trace.rs"));
+    wolfden_api::digest(shared, include_bytes!("protocol.rs"))
 };
 
 /// The environment variable in which the service hands the one-time token to the monitor that it starts.
@@ -296,7 +296,7 @@ impl GuardMode {
     /// Parses a keyword, ignoring case.
     #[must_use]
     pub fn parse(keyword: &str) -> Option<GuardMode> {
-        GuardMode::ALL.into_iter().find(|mode| cluster_api::names::same(mode.as_str(), keyword))
+        GuardMode::ALL.into_iter().find(|mode| wolfden_api::names::same(mode.as_str(), keyword))
     }
 }
 

@@ -6,8 +6,8 @@
 
 use std::sync::{Arc, Mutex, Weak};
 
-use cluster_api::call::OpenSpec;
-use cluster_api::{Guid, Refusal};
+use wolfden_api::call::OpenSpec;
+use wolfden_api::{Guid, Refusal};
 
 use crate::call_record::CallRecord;
 use crate::checkpoints::StoredCheckpoint;

@@ -13,8 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use cluster_api::call::Status;
-use cluster_api::{Guid, Level, Refusal};
+use wolfden_api::call::Status;
+use wolfden_api::{Guid, Level, Refusal};
 
 use self::results::CallResult;
 pub(crate) use self::results::{EntryPointResult, control_name, describe_arguments};

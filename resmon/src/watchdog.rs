@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::Guid;
+use wolfden_api::Guid;
 
 use crate::protocol::FromMonitor;
 

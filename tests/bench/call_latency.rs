@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::{anyhow, bail};
-use cluster_api::rpc::{Kind, Request, Response};
-use cluster_client::session::Session;
 use msrpc::ndr::Handle;
 use serde_json::json;
+use wolfden_api::rpc::{Kind, Request, Response};
+use wolfden_client::session::Session;
 use wolfden_tests::cmrp_client::{self, Client, Text};
 use wolfden_tests::standalone_monitor::{Monitor, WineEnvironment};
 use wolfden_tests::test_dir::TestDir;
@@ -95,7 +95,7 @@ fn native_call_ms(_: Scale) -> Measurement {
 }
 
 fn require_wine() -> anyhow::Result<()> {
-    if let Some(reason) = test_requirements::unmet!(wine, mingw) {
+    if let Some(reason) = wolfden_test_requirements::unmet!(wine, mingw) {
         bail!(reason);
     }
     Ok(())

@@ -46,7 +46,7 @@ pub(crate) const ROWS: &[Benchmark] = &[
 ];
 
 fn measure(test_dir: &TestDir, script: &str, variables: &[(&str, &str)], name: &str) -> Measurement {
-    if let Some(reason) = test_requirements::unmet!(chromium, dashboard) {
+    if let Some(reason) = wolfden_test_requirements::unmet!(chromium, dashboard) {
         bail!(reason);
     }
     let (output, prefix) = (browser::run(test_dir, script, variables), format!("measured {name} "));

@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use cluster_sim::rng::Rng;
 use serde_json::{Value, json};
-use test_wait::holds_within;
+use wolfden_sim::rng::Rng;
+use wolfden_test_wait::holds_within;
 use wolfden_tests::rest_client::{RestClient, WAIT_TIMEOUT};
 
 use crate::connection::{ClusapiClient, Connection, REQUEST_TIMEOUT, register_value};

@@ -7,11 +7,11 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{
+use serde_json::{Value, json};
+use wolfden_api::codes::win32::{
     ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_FILE_NOT_FOUND, ERROR_SUCCESS, ERROR_TIMEOUT,
     RPC_S_CALL_FAILED,
 };
-use serde_json::{Value, json};
 use wolfden_tests::artifacts;
 use wolfden_tests::rest_client::RestClient;
 

@@ -1,10 +1,10 @@
 //! No resource runs on two nodes, even if its Terminate, its monitor and its Cluster service all hang.
 
-use cluster_node::lifecycle::process_files::{NodeProcess, live_processes};
 use rustix::process::Signal;
 use serde_json::json;
-use test_requirements::requires;
-use test_wait::let_time_pass;
+use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::let_time_pass;
 use wolfden_tests::windows::WINE_START_TIMEOUT;
 use wolfden_tests::{eventually, groups, lab};
 

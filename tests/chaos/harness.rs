@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cluster_sim::rng::Rng;
+use wolfden_sim::rng::Rng;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::{self, Process};

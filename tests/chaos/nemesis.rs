@@ -6,11 +6,11 @@ use std::fmt;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use cluster_node::lifecycle::process_files::{self, NodeProcess};
-use cluster_sim::rng::Rng;
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use test_wait::{holds_within, let_time_pass};
+use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_sim::rng::Rng;
+use wolfden_test_wait::{holds_within, let_time_pass};
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::RestClient;
 

@@ -5,11 +5,11 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, SystemTime};
 
-use cluster_node::lifecycle::process_files::{NodeProcess, live_processes};
 use rustix::process::Signal;
 use serde_json::json;
-use test_requirements::requires;
-use test_wait::let_time_pass;
+use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::let_time_pass;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups, processes};

@@ -11,10 +11,10 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use cluster_sim::rng::Rng;
 use serde_json::json;
-use test_requirements::requires;
-use test_wait::{holds_within, let_time_pass};
+use wolfden_sim::rng::Rng;
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::{holds_within, let_time_pass};
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::{groups, report_metric};
 

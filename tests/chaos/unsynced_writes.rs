@@ -10,7 +10,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
-use cluster_sim::rng::Rng;
+use wolfden_sim::rng::Rng;
 
 /// The unit that a disk writes atomically.
 const PAGE_BYTES: u64 = 4096;

@@ -11,7 +11,7 @@ export CARGO_TARGET_DIR=$PWD/target/macos CARGO_INCREMENTAL=0
 
 # Optimization would only cost time.
 unoptimized=()
-for package in wolfden-api wolfden-engine wolfden-sim cluster-analysis clusreg raft ring; do
+for package in wolfden-api wolfden-engine wolfden-sim wolfden-analysis clusreg raft ring; do
     unoptimized+=(--config "profile.dev.package.$package.opt-level=0")
 done
 cargo zigbuild --locked --workspace --lib --bins --examples --tests --keep-going --target $target \

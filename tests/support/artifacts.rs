@@ -114,7 +114,7 @@ pub fn cpp_library(source: &Path, folder: &Path) -> PathBuf {
 /// Cargo, as if it were started from a shell.
 #[must_use]
 pub fn cargo() -> Command {
-    xtask_prerequisites::commands::cargo()
+    wolfden_prerequisites::commands::cargo()
 }
 
 /// This profile's output folder: the test's executable is in `deps` below it.

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use cluster_api::codes::control;
 use serde_json::json;
-use test_wait::holds_within;
+use wolfden_api::codes::control;
+use wolfden_test_wait::holds_within;
 
 use crate::artifacts;
 use crate::groups;

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
+use wolfden_view::url::encode_segment;
 
 use crate::artifacts;
 use crate::rest_client::RestClient;

@@ -9,7 +9,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
-use test_wait::{holds_within, wait_for};
+use wolfden_test_wait::{holds_within, wait_for};
 
 use crate::artifacts;
 use crate::processes::{self, Process};
@@ -104,7 +104,7 @@ impl Lab {
         let (url, _) = lab.dashboard_url().split_once("/?").expect("the link has a query");
         lab.client = RestClient::new(url);
         if let Some(path) = lab.clock_file() {
-            test_wait::use_lab_clock(path);
+            wolfden_test_wait::use_lab_clock(path);
         }
         lab
     }
@@ -169,7 +169,7 @@ impl Lab {
         assert_eq!(self.processes(), [], "processes are left behind");
         // A service survives a panic in a request or a command, so no test would notice one otherwise.
         for node in std::fs::read_dir(&self.directory).into_iter().flatten().flatten() {
-            let panic = cluster_node::lifecycle::panic_record::read(&node.path());
+            let panic = wolfden_node::lifecycle::panic_record::read(&node.path());
             assert_eq!(panic, None, "{}", node.path().display());
         }
     }
@@ -251,7 +251,7 @@ pub fn signal(process_id: i32, signal: Signal) {
 /// running. Returns the processes, for [`thaw`].
 #[must_use]
 pub fn freeze_service_and_monitors(test_dir: &TestDir, node: &str) -> Vec<i32> {
-    use cluster_node::lifecycle::process_files::{NodeProcess, live_processes};
+    use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
     let processes = live_processes(&run_dir(test_dir, node)).into_iter();
     let frozen = processes.filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Monitor(_)));
     frozen.map(NodeProcess::pid).inspect(|pid| signal(*pid, Signal::STOP)).collect()
@@ -262,7 +262,7 @@ pub fn thaw(processes: &[i32]) {
     processes.iter().for_each(|pid| signal(*pid, Signal::CONT));
 }
 
-/// The run directory of a node of the test's lab, for `cluster_node::lifecycle::process_files`.
+/// The run directory of a node of the test's lab, for `wolfden_node::lifecycle::process_files`.
 #[must_use]
 pub fn run_dir(test_dir: &TestDir, node: &str) -> PathBuf {
     let lab: &Path = &test_dir.lab_dir();

@@ -35,7 +35,11 @@ pub fn report_metric(text: &str) {
 /// After two minutes, with the text of `describe`.
 #[track_caller]
 pub fn eventually(describe: impl FnOnce() -> String, condition: impl FnMut() -> bool) {
-    assert!(test_wait::holds_within(std::time::Duration::from_secs(120), condition), "did not happen: {}", describe());
+    assert!(
+        wolfden_test_wait::holds_within(std::time::Duration::from_secs(120), condition),
+        "did not happen: {}",
+        describe()
+    );
 }
 
 /// How often the verifier runs on each correct type, each time with another seed: `WOLFDEN_VERIFIER_RUNS`, or once.

@@ -3,11 +3,11 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use cluster_client::rest::{Client, RawResponse};
-use cluster_client::token::discover_token;
 use reqwest::Method;
 use serde_json::{Value, json};
-use test_wait::holds_within;
+use wolfden_client::rest::{Client, RawResponse};
+use wolfden_client::token::discover_token;
+use wolfden_test_wait::holds_within;
 
 /// How long a cluster may take to settle on a busy machine.
 pub const WAIT_TIMEOUT: Duration = Duration::from_secs(60);

@@ -6,7 +6,7 @@ case "$*" in
 *::author_crates_can_be_published* | *--list*) exec "$@" ;;
 esac
 case "$CARGO_PKG_NAME" in
-cluster-analysis | cluster-config | wolfden-engine | wolfden-sim) exec nice -n 19 "$@" ;;
+wolfden-analysis | wolfden-config | wolfden-engine | wolfden-sim) exec nice -n 19 "$@" ;;
 esac
 if [ "$(id -u)" = 0 ]; then
     exec unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$@"

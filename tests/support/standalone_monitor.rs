@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster_api::call::{EntryPoint, OpenSpec, Status, Timing, TypeSpec};
-use cluster_api::codes::control::CLUSCTL_RESOURCE_UNKNOWN;
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
-use cluster_api::{Guid, Millis, Refusal};
 use resmon::harness::{MonitorConnection, Service};
 use resmon::protocol::{
     FromMonitor, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor, WINDOWS_DLL_DIRS_VARIABLE,
 };
+use wolfden_api::call::{EntryPoint, OpenSpec, Status, Timing, TypeSpec};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_UNKNOWN;
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use wolfden_api::{Guid, Millis, Refusal};
 
 use crate::test_dir::TestDir;
 use crate::{artifacts, windows};

@@ -3,9 +3,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use cluster_node::lifecycle::process_files;
 use rustix::process::Signal;
-use test_wait::{holds_within, let_time_pass};
+use wolfden_node::lifecycle::process_files;
+use wolfden_test_wait::{holds_within, let_time_pass};
 
 use crate::groups;
 use crate::lab::{self, Lab};

@@ -6,9 +6,9 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
+use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::{OtherUser, make_world_readable};

@@ -4,7 +4,7 @@
 use std::process::Stdio;
 
 use serde_json::Value;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::browser::{run, wait_with_timeout};
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;

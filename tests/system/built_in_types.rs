@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::process::Command;
 
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;

@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use cluster_node::blob::shared_key::AccountKey;
-use cluster_node::blob::{Account, Blob, BlobError};
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_node::blob::shared_key::AccountKey;
+use wolfden_node::blob::{Account, Blob, BlobError};
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;

@@ -6,14 +6,14 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use cluster_api::codes::win32::{
+use serde_json::json;
+use wolfden_api::codes::win32::{
     ERROR_BAD_ARGUMENTS, ERROR_CLUSTER_INVALID_REQUEST, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED,
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_INVALID_DATA, ERROR_INVALID_HANDLE,
     ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS,
     ERROR_NOT_QUORUM_CAPABLE, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SERVICE_DOES_NOT_EXIST, ERROR_SUCCESS,
 };
-use serde_json::json;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::c_call_generator::{self, CallVariant, Function, ReturnKind};
 use wolfden_tests::groups;

@@ -4,12 +4,12 @@
 use std::process::Command;
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_IO_PENDING, ERROR_SUCCESS};
-use cluster_api::rpc::{RegCommand, RegValue, batch};
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::wide;
-use test_requirements::requires;
-use test_wait::let_time_pass;
+use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::rpc::{RegCommand, RegValue, batch};
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::let_time_pass;
 use wolfden_tests::artifacts;
 use wolfden_tests::cmrp_client::{self, Client, Raw, Tampering, Text, start_cmrp_demo};
 use wolfden_tests::test_dir::TestDir;

@@ -2,8 +2,8 @@
 
 use std::process::{Command, Output};
 
-use cluster_api::codes::win32::ERROR_GROUP_NOT_FOUND;
 use serde_json::Value;
+use wolfden_api::codes::win32::ERROR_GROUP_NOT_FOUND;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;

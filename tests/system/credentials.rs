@@ -6,9 +6,9 @@ use std::process::{Child, Command, Stdio};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
 use serde_json::Value;
-use test_requirements::requires;
+use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
+use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::other_user::OtherUser;

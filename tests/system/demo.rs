@@ -3,13 +3,13 @@
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use cluster_analysis::forecast::Forecast;
-use cluster_view::history::{History, RoleLane, RoleStatus};
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_analysis::forecast::Forecast;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, report_metric};
+use wolfden_view::history::{History, RoleLane, RoleStatus};
 
 /// Waits until the client has had entries acknowledged by a node other than `not`, and has read them back. Returns that node.
 fn wait_for_server(lab: &Lab, not: &str) -> (String, Value) {

@@ -9,10 +9,10 @@
 
 use std::collections::BTreeSet;
 
-use cluster_sim::fault::{Behaviour, DeviceFault, Fault, NetworkPart, ServiceFault, SiteFault, StoreFault};
-use cluster_sim::scenario::script::{Action, StepKind};
 use serde_json::Value;
-use test_requirements::requires;
+use wolfden_sim::fault::{Behaviour, DeviceFault, Fault, NetworkPart, ServiceFault, SiteFault, StoreFault};
+use wolfden_sim::scenario::script::{Action, StepKind};
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::run_cli;
 use wolfden_tests::test_dir::TestDir;
 
@@ -254,7 +254,7 @@ fn script(cluster: &str, steps: &str, after_each_step: &str) -> String {
 }
 
 fn faults_in(cluster: &str, steps: &str) -> Vec<Fault> {
-    let script = cluster_sim::scenario::parse(&script(cluster, steps, "")).expect("a valid scenario");
+    let script = wolfden_sim::scenario::parse(&script(cluster, steps, "")).expect("a valid scenario");
     let fault = |kind| if let StepKind::Action(Action::Fault(fault)) = kind { Some(fault) } else { None };
     script.steps.into_iter().filter_map(|step| fault(step.kind)).collect()
 }

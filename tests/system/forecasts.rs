@@ -11,9 +11,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use cluster_analysis::forecast::{Forecast, GroupForecast, QuorumForecast};
 use serde_json::{Value, json};
-use test_wait::{Stopwatch, let_time_pass, wait_for};
+use wolfden_analysis::forecast::{Forecast, GroupForecast, QuorumForecast};
+use wolfden_test_wait::{Stopwatch, let_time_pass, wait_for};
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::combined_output;

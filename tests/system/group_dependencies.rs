@@ -1,7 +1,7 @@
 //! Groups that wait for groups and group sets, as programs of the cluster API set them up (reference 03.6).
 
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use serde_json::json;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 use wolfden_tests::control_code_lab::ControlCodeLab;
 use wolfden_tests::groups;
 

@@ -5,12 +5,12 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use cluster_api::codes::win32::{
+use rustix::process::{Pid, Signal, getsid};
+use serde_json::{Value, json};
+use wolfden_api::codes::win32::{
     ERROR_CLUSTER_NO_QUORUM, ERROR_CLUSTER_NODE_EXISTS, ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_FILE_NOT_FOUND,
     ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_OBJECT_ALREADY_EXISTS,
 };
-use rustix::process::{Pid, Signal, getsid};
-use serde_json::{Value, json};
 use wolfden_tests::lab::{self, Lab, run_cli};
 use wolfden_tests::processes::{self, Process, combined_output};
 use wolfden_tests::rest_client::{RestClient, json_text};

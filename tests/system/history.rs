@@ -7,15 +7,15 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use cluster_view::history::{
-    Headline, HeadlineSeverity, History, IncidentKind, NodeStatus, QuorumStatus, RoleSpan, RoleStatus,
-};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use wolfden_tests::lab::{self, Lab, run_cli};
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups};
+use wolfden_view::history::{
+    Headline, HeadlineSeverity, History, IncidentKind, NodeStatus, QuorumStatus, RoleSpan, RoleStatus,
+};
 
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -93,9 +93,9 @@ fn imported_history(test_dir: &TestDir) -> History {
     let folder = test_dir.path().join("logs");
     cli_text(test_dir, &["log", "--destination", &folder.display().to_string()]);
     let logs = ALL_NODES.map(|node| std::fs::read(folder.join(format!("{node}_cluster.log"))).expect("it was written"));
-    let sources = logs.each_ref().map(|bytes| cluster_config::import::Source { name: "log", bytes });
-    let imported = cluster_config::import::read(&sources, false).expect("they are logs");
-    cluster_config::import::log_history(&imported).expect("something has happened").history
+    let sources = logs.each_ref().map(|bytes| wolfden_config::import::Source { name: "log", bytes });
+    let imported = wolfden_config::import::read(&sources, false).expect("they are logs");
+    wolfden_config::import::log_history(&imported).expect("something has happened").history
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Invalid requests against a live cluster: each is refused with its status, code and a message, and changes nothing.
 
-use cluster_api::codes::win32::{
+use serde_json::{Value, json};
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_CIRCULAR_DEPENDENCY, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED,
     ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
     ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND,
@@ -8,13 +9,12 @@ use cluster_api::codes::win32::{
     ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_OBJECT_ALREADY_EXISTS,
     ERROR_RESOURCE_NOT_FOUND, ERROR_RESOURCE_PROPERTY_UNCHANGEABLE,
 };
-use cluster_view::url::encode_segment;
-use serde_json::{Value, json};
-use test_wait::let_time_pass;
+use wolfden_test_wait::let_time_pass;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::test_dir::TestDir;
+use wolfden_view::url::encode_segment;
 
 /// Method, path, body, expected HTTP status, expected Win32 code.
 type Case = (&'static str, String, String, u16, u32);

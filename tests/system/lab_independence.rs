@@ -1,6 +1,6 @@
 //! A lab does not depend on other labs or on how it was started, and leaves nothing behind.
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 use crate::platforms::run;
 

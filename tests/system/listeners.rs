@@ -5,10 +5,10 @@ use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::process::Command;
 
-use cluster_api::rpc;
-use cluster_client::session::Session;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use test_requirements::requires;
+use wolfden_api::rpc;
+use wolfden_client::session::Session;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::rest_client::WAIT_TIMEOUT;

@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::process::Command;
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::test_dir::TestDir;
 

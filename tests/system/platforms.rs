@@ -4,7 +4,7 @@
 
 use std::process::Command;
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, windows};

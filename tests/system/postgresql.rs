@@ -1,4 +1,4 @@
-//! PostgreSQL (`examples/postgresql`) under kills, freezes and partitions: no acknowledged row is lost, and there are
+//! PostgreSQL (`examples/postgresql-resource`) under kills, freezes and partitions: no acknowledged row is lost, and there are
 //! never two servers. The type removes PostgreSQL's own lock file, so it is the cluster that keeps a second one out.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use serde_json::json;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::{self, Process, combined_output};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use rustix::process::Signal;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::{self, combined_output};

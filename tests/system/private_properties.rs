@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
 use serde_json::{Value, json};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
 use wolfden_tests::groups;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::rest_client::RestClient;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::virtual_hosts::{Machine, Network};

@@ -4,8 +4,8 @@
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use test_requirements::requires;
-use test_wait::wait_for;
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::wait_for;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::virtual_hosts::{Machine, Network};
 use wolfden_tests::{artifacts, report_metric};

@@ -1,6 +1,6 @@
 //! Cluster Shared Volumes in a lab. Each test continues where the commands of the guide end.
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::windows;
 
 const GUIDE: &str = include_str!("../../docs/guides/shared-volumes.md");

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::virtual_hosts::{Machine, Network};
 use wolfden_tests::{artifacts, eventually};

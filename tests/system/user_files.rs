@@ -1,6 +1,6 @@
 //! Wolfden deletes or overwrites only what it created, or an output file that the user named.
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 use crate::platforms::run;
 

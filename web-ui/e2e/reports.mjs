@@ -26,7 +26,7 @@ wait 10s
 kill n2 n3
 wait 5s
 `;
-const LOG = join(import.meta.dirname, '../../crates/cluster-config/tests/exports/failover_cluster.log');
+const LOG = join(import.meta.dirname, '../../crates/wolfden-config/tests/exports/failover_cluster.log');
 
 const folder = mkdtempSync(join(tmpdir(), 'reports-'));
 const browser = await launch(browserPath());

@@ -7,7 +7,7 @@ use std::time::{Instant, UNIX_EPOCH};
 
 use anyhow::{Result, bail, ensure};
 use clap::ValueEnum;
-use xtask_prerequisites::{BUILD_DEMO, ensure_target};
+use wolfden_prerequisites::{BUILD_DEMO, ensure_target};
 
 use self::test_counts::{Tally, run_junit, run_libtest};
 use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, succeeds, target_dir};

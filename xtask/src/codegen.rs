@@ -42,12 +42,12 @@ fn generate(root: &Path) -> Result<Vec<(PathBuf, String)>> {
     let constants = read_csv(root, "header-constants.csv")?;
     let files = [
         ("crates/clusres/src/types/simulated/table.rs", simulated_types::render_table(&types, &private)),
-        ("crates/cluster-view/src/implemented_types.rs", simulated_types::render_implemented(&types)),
-        ("crates/cluster-api/src/codes/events.rs", render_events_rs(&read_csv(root, "events.csv")?)),
-        ("crates/cluster-api/src/codes/win32.rs", render_errors_rs(&errors)),
-        ("crates/cluster-api/src/codes/control_table.rs", render_control_codes_rs(&codes)),
-        ("crates/cluster-engine/src/state/properties/table.rs", properties::render_table(&common)),
-        ("crates/cluster-engine/src/state/properties/common.rs", properties::render_names(&common)),
+        ("crates/wolfden-view/src/implemented_types.rs", simulated_types::render_implemented(&types)),
+        ("crates/wolfden-api/src/codes/events.rs", render_events_rs(&read_csv(root, "events.csv")?)),
+        ("crates/wolfden-api/src/codes/win32.rs", render_errors_rs(&errors)),
+        ("crates/wolfden-api/src/codes/control_table.rs", render_control_codes_rs(&codes)),
+        ("crates/wolfden-engine/src/state/properties/table.rs", properties::render_table(&common)),
+        ("crates/wolfden-engine/src/state/properties/common.rs", properties::render_names(&common)),
         ("docs/reference/cmrp-rules.md", cmrp_rules::render_page(&read_csv(root, "cmrp-rules.csv")?)?),
         ("docs/reference/conformance.md", conformance::render_page(root)?),
         ("docs/reference/properties.md", properties::render_page(&common)),

@@ -68,7 +68,7 @@ impl Target {
             "the cross compiler {gcc} is missing. On Debian or Ubuntu: apt-get install crossbuild-essential-{}",
             self.debian_architecture()?
         );
-        xtask_prerequisites::ensure_target(&self.triple)?;
+        wolfden_prerequisites::ensure_target(&self.triple)?;
         cargo.args(["--target", &self.triple, "--config", &format!("target.{}.linker='{gcc}'", self.triple)]);
         Ok(target_dir().join(&self.triple))
     }

@@ -3,18 +3,18 @@
 use std::process::Command;
 
 use anyhow::Result;
-pub(crate) use xtask_prerequisites::web::install_packages;
-use xtask_prerequisites::web::{build_page, build_simulator};
+pub(crate) use wolfden_prerequisites::web::install_packages;
+use wolfden_prerequisites::web::{build_page, build_simulator};
 
 use crate::workspace::root;
 
 pub(crate) fn build() -> Result<()> {
-    xtask_prerequisites::ensure_web_tools()?;
+    wolfden_prerequisites::ensure_web_tools()?;
     build_page(root())?;
     Ok(build_simulator(root())?)
 }
 
 /// npm in `web-ui`, with arguments separated by spaces.
 pub(crate) fn npm(arguments: &str) -> Command {
-    xtask_prerequisites::web::npm(&root().join("web-ui"), arguments)
+    wolfden_prerequisites::web::npm(&root().join("web-ui"), arguments)
 }

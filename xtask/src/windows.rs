@@ -33,7 +33,7 @@ pub(crate) fn build(is_release: bool) -> Result<Vec<PathBuf>> {
         "the mingw-w64 compiler {GCC} is missing.\n\
          On Debian or Ubuntu: apt-get install gcc-mingw-w64-x86-64. On Fedora: dnf install mingw64-gcc. On macOS: brew install mingw-w64."
     );
-    xtask_prerequisites::ensure_target(TARGET)?;
+    wolfden_prerequisites::ensure_target(TARGET)?;
     let mut cargo = cargo(&format!("build --locked --target {TARGET}"));
     run(cargo.args(is_release.then_some("--release")).args(ARTIFACTS.iter().flat_map(|(package, _)| ["-p", package])))?;
 

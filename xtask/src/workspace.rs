@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use xtask_prerequisites::commands::{self, format_command};
+use wolfden_prerequisites::commands::{self, format_command};
 
 /// Where tools are installed, relative to the workspace root. `test.sh` uses the same folder.
 const TOOLS_PREFIX: &str = "target/tools/usr";
@@ -16,7 +16,7 @@ pub(crate) fn root() -> &'static Path {
 }
 
 pub(crate) fn target_dir() -> PathBuf {
-    xtask_prerequisites::target_dir(root())
+    wolfden_prerequisites::target_dir(root())
 }
 
 /// Cargo in the workspace root, with arguments separated by spaces.

@@ -1,6 +1,6 @@
 //! Why a `.reg` text cannot be read.
 
-use cluster_api::codes::win32;
+use wolfden_api::codes::win32;
 
 use super::{HEADER, ROOTS};
 use crate::{Error, limits};

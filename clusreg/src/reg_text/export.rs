@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use cluster_api::registry::{Value, ValueType};
+use wolfden_api::registry::{Value, ValueType};
 
 use super::{HEADER, ROOTS};
 use crate::hive::Hive;

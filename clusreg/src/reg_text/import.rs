@@ -1,6 +1,6 @@
 //! Reading `.reg` text, including hand-written text.
 
-use cluster_api::registry::{Batch, Command, Value, ValueType};
+use wolfden_api::registry::{Batch, Command, Value, ValueType};
 
 use super::{HEADER, ROOTS, RegTextError, RegTextErrorKind};
 use crate::{limits, name};
@@ -257,7 +257,7 @@ fn strip_root(key: &str) -> Option<&str> {
     ROOTS.iter().find_map(|root| {
         let start = key.get(..root.len())?;
         let rest = key.get(root.len()..)?;
-        if !cluster_api::names::same(start, root) {
+        if !wolfden_api::names::same(start, root) {
             return None;
         }
         if rest.is_empty() { Some(rest) } else { rest.strip_prefix('\\').filter(|path| !path.is_empty()) }

@@ -7,7 +7,7 @@
 //! times.
 //!
 //! An import also accepts hand-written syntax: comments, `-` to delete, long lines continued with `\`. It turns a text
-//! into a [`cluster_api::registry::Batch`]; nothing changes until that is applied.
+//! into a [`wolfden_api::registry::Batch`]; nothing changes until that is applied.
 
 mod error;
 mod export;

@@ -6,9 +6,9 @@
 //! than running a cluster on half a configuration. The digest cannot detect a rollback to an earlier consistent state;
 //! a caller that stores an index with the hive (see [`HiveStore::commit`]) can.
 
-use cluster_api::names;
-use cluster_api::registry::Value;
 use serde::{Deserialize, Serialize};
+use wolfden_api::names;
+use wolfden_api::registry::Value;
 
 use super::{Db, StoreError, TreeOp, checksum};
 use crate::diff::Difference;
@@ -184,7 +184,7 @@ fn restore_record(hive: &mut Hive, key: &[u8], record: &[u8]) -> Option<(String,
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::registry::Batch;
+    use wolfden_api::registry::Batch;
 
     use super::*;
 

@@ -5,10 +5,10 @@
 use std::io;
 use std::path::Path;
 
-use cluster_api::codes::win32;
-use cluster_client::rest;
-pub(super) use cluster_dll_test::error_text;
-use cluster_view::code_name;
+use wolfden_api::codes::win32;
+use wolfden_client::rest;
+pub(super) use wolfden_dll_test::error_text;
+use wolfden_view::code_name;
 
 /// Exit code for everything without a Win32 code of 255 or less.
 const EXIT_OTHER: u8 = 1;
@@ -45,7 +45,7 @@ pub(super) fn usage_error(message: impl Into<String>) -> anyhow::Error {
 }
 
 /// A usage error for an argument that was refused before any request was sent.
-pub(crate) fn invalid_usage(refusal: cluster_api::Refusal) -> anyhow::Error {
+pub(crate) fn invalid_usage(refusal: wolfden_api::Refusal) -> anyhow::Error {
     usage_error(refusal.message)
 }
 
@@ -94,7 +94,7 @@ pub(super) fn exit_code(error: &anyhow::Error) -> u8 {
     if let Some(error) = error.downcast_ref() {
         return request_exit_code(error);
     }
-    if error.is::<cluster_dll_test::InvalidOption>() {
+    if error.is::<wolfden_dll_test::InvalidOption>() {
         return EXIT_USAGE;
     }
     match error.downcast_ref() {

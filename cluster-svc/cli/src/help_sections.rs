@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::{Command, CommandFactory};
-use cluster_view::admin_command::suggest_other_noun;
+use wolfden_view::admin_command::suggest_other_noun;
 
 /// Each heading with its commands, in the order in which a newcomer needs them.
 const SECTIONS: &[(&str, &[&str])] = &[

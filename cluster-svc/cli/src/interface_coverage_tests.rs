@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use clap::{CommandFactory, Parser};
-use cluster_api::Operation;
-use cluster_api::rpc::Request;
-use cluster_sim::scenario;
-use cluster_view::admin_command::{self, CommandError, CommandLine};
 use serde_reflection::{ContainerFormat, Format, Tracer, TracerConfig};
+use wolfden_api::Operation;
+use wolfden_api::rpc::Request;
+use wolfden_sim::scenario;
+use wolfden_view::admin_command::{self, CommandError, CommandLine};
 
 use super::args::Cluster;
 use super::{cluster_exe_syntax, subcommand_names};

@@ -33,9 +33,9 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, Result};
 use clap::{CommandFactory, Parser};
-use cluster_api::rpc::Kind;
-use cluster_client::{discovery, resolver, rest};
-use cluster_view::RefusalBody;
+use wolfden_api::rpc::Kind;
+use wolfden_client::{discovery, resolver, rest};
+use wolfden_view::RefusalBody;
 
 use self::args::{Cluster, Command, Common};
 use self::commands::start_machines::LocalNode;
@@ -126,18 +126,18 @@ fn subcommand_names(noun: &str) -> Vec<String> {
 
 fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
     resapi::ffi::reset_signals();
-    cluster_node::security::umask::restore_user_umask();
+    wolfden_node::security::umask::restore_user_umask();
     let rest = arguments.iter().skip(1).cloned();
     match name {
         "service" => {
             // `service run ...` and `service ...` are the same.
             let is_run = arguments.get(1).is_some_and(|w| w == "run");
-            cluster_server::startup::main(rest.skip(usize::from(is_run)))
+            wolfden_server::startup::main(rest.skip(usize::from(is_run)))
         }
         "monitor" => resmon::main(rest),
-        "wine" => cluster_node::wine::launch::main(rest),
+        "wine" => wolfden_node::wine::launch::main(rest),
         "guard" => resmon::main(arguments.iter().cloned()),
-        "watchdog" => cluster_node::watchdog::main(rest),
+        "watchdog" => wolfden_node::watchdog::main(rest),
         "sample-ledger" => sample_ledger::main(rest),
         _ => sample_web_server::main(rest),
     }
@@ -189,7 +189,7 @@ fn run(cluster: Cluster) -> ExitCode {
             let mut out = |text: &str| output::write_text(&mut std::io::stdout(), text);
             let mut err = |text: &str| output::write_text(&mut std::io::stderr(), text);
             let result = error::refuse_overwriting_input(&options.file, &[&options.junit])
-                .and_then(|()| cluster_dll_test::run(&options, common.json, &mut out, &mut err));
+                .and_then(|()| wolfden_dll_test::run(&options, common.json, &mut out, &mut err));
             finish_with_code(result, common.json)
         }
         Command::Exe(args::Exe::Help { noun }) => {

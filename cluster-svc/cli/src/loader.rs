@@ -4,14 +4,14 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow};
 use clap::ValueEnum;
-use cluster_analysis::forecast::ClusterCopy;
-use cluster_analysis::sweep::Source;
-use cluster_analysis::template::{Origin, Template};
-use cluster_engine::state::ClusterState;
-use cluster_engine::state::properties::Profile;
-use cluster_sim::arbitration::Algorithm;
-use cluster_sim::scenario::quote_name;
-use cluster_view::simulation::{ConditionSource, Conditions};
+use wolfden_analysis::forecast::ClusterCopy;
+use wolfden_analysis::sweep::Source;
+use wolfden_analysis::template::{Origin, Template};
+use wolfden_engine::state::ClusterState;
+use wolfden_engine::state::properties::Profile;
+use wolfden_sim::arbitration::Algorithm;
+use wolfden_sim::scenario::quote_name;
+use wolfden_view::simulation::{ConditionSource, Conditions};
 
 use crate::arbitration::library;
 use crate::args::{Common, Examined, ModelArg};
@@ -97,7 +97,7 @@ fn load_witness(folder: &Path, state: &ClusterState) -> Option<Algorithm> {
 
 /// Separates the arguments `[FILE] LINE...`.
 pub(crate) fn split_file(arguments: &[String]) -> (Option<&Path>, Vec<String>) {
-    let is_verb = |word: &str| cluster_sim::scenario::keywords().any(|keyword| keyword.word == word);
+    let is_verb = |word: &str| wolfden_sim::scenario::keywords().any(|keyword| keyword.word == word);
     // A misspelt file is recognized by its dot or slash.
     let is_file = |first: &str| {
         Path::new(first).is_file() && !is_verb(first) || first.contains(['.', '/']) && !first.contains(' ')

@@ -35,7 +35,7 @@ fn parity_page_is_up_to_date() {
 
 #[test]
 fn views_tell_working_types_from_stand_ins() {
-    use cluster_view::TypeImplementation::{self, BuiltIn, Library, StandIn};
+    use wolfden_view::TypeImplementation::{self, BuiltIn, Library, StandIn};
     for info in clusres::TYPES {
         let of = |dll_name: &str| TypeImplementation::of(info.name, dll_name);
         assert_eq!(of(info.dll_name), if info.simulated.is_some() { StandIn } else { BuiltIn }, "{}", info.name);

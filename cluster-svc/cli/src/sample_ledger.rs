@@ -18,7 +18,7 @@ use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
 use clap::Parser;
-use cluster_view::lab_client::{LedgerEntry, LedgerPage, LedgerReceipt};
+use wolfden_view::lab_client::{LedgerEntry, LedgerPage, LedgerReceipt};
 
 use crate::sample_web_server::node_name;
 

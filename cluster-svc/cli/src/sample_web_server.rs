@@ -13,10 +13,10 @@ use axum::extract::State;
 use axum::routing::get;
 use axum::{Json, Router};
 use clap::Parser;
-use cluster_api::Time;
-use cluster_node::clock::Clock;
-use cluster_view::rfc3339;
 use serde_json::{Value, json};
+use wolfden_api::Time;
+use wolfden_node::clock::Clock;
+use wolfden_view::rfc3339;
 
 /// The environment variable in which a monitor passes the node name to its child processes.
 const NODE_VARIABLE: &str = "WOLFDEN_NODE";

@@ -5,17 +5,17 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::RequestError;
-use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
-use cluster_api::rpc::Kind;
-use cluster_client::discovery::{default_address, local_endpoint};
-use cluster_client::resolver::{self, Destination};
-use cluster_client::rest::{self, Call, Client};
-use cluster_client::token;
-use cluster_view::Accepted;
-use cluster_view::admin_command;
-use cluster_view::states::ResourceState;
 use serde::Serialize;
+use wolfden_api::RequestError;
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED};
+use wolfden_api::rpc::Kind;
+use wolfden_client::discovery::{default_address, local_endpoint};
+use wolfden_client::resolver::{self, Destination};
+use wolfden_client::rest::{self, Call, Client};
+use wolfden_client::token;
+use wolfden_view::Accepted;
+use wolfden_view::admin_command;
+use wolfden_view::states::ResourceState;
 
 use super::args::Common;
 use super::cluster_exe_syntax::output_format;
@@ -265,10 +265,10 @@ fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
 
 /// The address of the newest lab that runs. If there are others, it says so.
 fn choose_newest_lab() -> Option<String> {
-    let labs = cluster_lab::running_labs();
+    let labs = wolfden_lab::running_labs();
     let (newest, others) = labs.split_first()?;
     if !others.is_empty() {
-        let describe = |lab: &cluster_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
+        let describe = |lab: &wolfden_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
         let (newest, others) = (&newest.url, others.iter().map(describe).collect::<Vec<_>>().join(", "));
         eprintln!(
             "cluster: several labs are running; using the newest, {newest}. Choose another with --cluster: {others}"
@@ -279,7 +279,7 @@ fn choose_newest_lab() -> Option<String> {
 
 /// A suspended lab accepts connections but never responds, so a request would wait until its timeout.
 fn refuse_suspended_lab(address: &str) -> Result<()> {
-    let lab = cluster_lab::running_labs().into_iter().find(|lab| lab.url == address.trim_end_matches('/'));
+    let lab = wolfden_lab::running_labs().into_iter().find(|lab| lab.url == address.trim_end_matches('/'));
     match lab.filter(|lab| wolfden_os::process_info::is_frozen(lab.pid.cast_signed())) {
         Some(lab) => anyhow::bail!(
             "the lab {} is suspended. Resume it with `fg` or `bg` in its terminal, or with `kill -CONT {}`.",
@@ -297,7 +297,7 @@ fn warn_of_stale_read() {
 
 /// Resolves the value of `--cluster`. In the syntax of cluster.exe, a mistyped command is also read as a cluster name.
 fn resolve(name: &str) -> Result<Destination> {
-    resolver::resolve(name, cluster_lab::running_labs).map_err(|error| match error {
+    resolver::resolve(name, wolfden_lab::running_labs).map_err(|error| match error {
         resolver::Error::Unknown { clusters } => usage_error(format!(
             "'{name}' is neither a command nor a local cluster, node or online network name. Local clusters: {}. To \
              connect to another cluster, use --cluster https://HOST:PORT.",

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use clap::Parser;
-use cluster_analysis::report::scenarios;
-use cluster_sim::scenario::script::Condition;
-use cluster_sim::scenario::{self, Runner, SimRunner, golden};
-use cluster_sim::storm::Kind;
-use cluster_view::history::{History, NodeStatus, ResourceLane, RoleStatus};
+use wolfden_analysis::report::scenarios;
+use wolfden_sim::scenario::script::Condition;
+use wolfden_sim::scenario::{self, Runner, SimRunner, golden};
+use wolfden_sim::storm::Kind;
+use wolfden_view::history::{History, NodeStatus, ResourceLane, RoleStatus};
 
 use super::args::{Cluster, Command, Run, Scenario, Sim};
 use super::{scenario as command, sim};

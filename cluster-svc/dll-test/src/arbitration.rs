@@ -6,15 +6,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::Millis;
-use cluster_api::call::{EntryPoint, Status, Timing, TypeSpec};
-use cluster_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
-use cluster_node::wine::host_selection::is_windows_dll;
-use cluster_node::wine::standalone_session::StandaloneSession;
-use cluster_sim::arbitration::{Algorithm, Entry, Error, MonitorEvent, Monitors};
-use resmon_verifier::protocol::Fault;
-use resmon_verifier::symbols::Symbols;
+use wolfden_api::Millis;
+use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
+use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
+use wolfden_node::wine::host_selection::is_windows_dll;
+use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_sim::arbitration::{Algorithm, Entry, Error, MonitorEvent, Monitors};
+use wolfden_verifier::protocol::Fault;
+use wolfden_verifier::symbols::Symbols;
 
 use crate::author_inputs::Property;
 use crate::evidence::SharedEvidence;

@@ -8,10 +8,10 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use cluster_api::registry::{Value, ValueType};
-use cluster_node::wine::standalone_session::StandaloneSession;
-use resmon_verifier::protocol::TEST_DIR_VARIABLE;
 use rustix::process::{Pid, Signal, kill_process_group};
+use wolfden_api::registry::{Value, ValueType};
+use wolfden_node::wine::standalone_session::StandaloneSession;
+use wolfden_verifier::protocol::TEST_DIR_VARIABLE;
 
 use crate::LibraryTest;
 use crate::folders::{Folders, provider_disk};
@@ -47,7 +47,7 @@ impl Property {
         let (name, text) = arg.split_once('=').ok_or_else(|| invalid("write it as NAME=VALUE"))?;
         let (name, kind) = match name.split_once(':') {
             Some((name, kind)) => {
-                let type_name = if cluster_api::names::fold(kind).starts_with("REG_") {
+                let type_name = if wolfden_api::names::fold(kind).starts_with("REG_") {
                     kind.into()
                 } else {
                     format!("REG_{kind}")
@@ -98,7 +98,7 @@ impl Property {
         if text.contains(PORT_PLACEHOLDER) {
             text = text.replace(PORT_PLACEHOLDER, &free_port()?.to_string());
         }
-        Ok(cluster_view::values::parse_value(self.kind, &text)?)
+        Ok(wolfden_view::values::parse_value(self.kind, &text)?)
     }
 }
 

@@ -1,14 +1,14 @@
 //! Control codes: short buffers, private property round trips, malformed lists (reference 01.8, 04, 05).
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::*;
-use cluster_api::codes::win32::{
-    ERROR_INVALID_FUNCTION, ERROR_MORE_DATA, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
-};
-use cluster_view::code_name;
 use resapi_sys_mock::property_list::{self, Value};
 use resapi_sys_mock::wide;
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::win32::{
+    ERROR_INVALID_FUNCTION, ERROR_MORE_DATA, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
+};
+use wolfden_view::code_name;
 
 use super::fixture::{CaseFixture, expect_status};
 use super::monitor_harness::{Harness, ProbeResult};
@@ -196,7 +196,7 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
     let names =
         names.with_context(|| format!("ResourceControl ENUM_PRIVATE_PROPERTIES answered {}", code_name(code)))?;
     for property in &parsed {
-        let is_listed = names.iter().any(|name| cluster_api::names::same(name, &property.name));
+        let is_listed = names.iter().any(|name| wolfden_api::names::same(name, &property.name));
         if !is_listed {
             bail!("ResourceControl ENUM_PRIVATE_PROPERTIES does not list {}", property.name);
         }
@@ -240,7 +240,7 @@ fn parse_format_names(call: &str, (code, list): (u32, Vec<u8>)) -> Result<Option
     match code {
         ERROR_SUCCESS => {
             let parsed = property_list::parse(&list).with_context(|| call.to_owned())?;
-            Ok(Some(parsed.into_iter().map(|property| cluster_api::names::fold(&property.name)).collect()))
+            Ok(Some(parsed.into_iter().map(|property| wolfden_api::names::fold(&property.name)).collect()))
         }
         ERROR_INVALID_FUNCTION => Ok(None),
         code => Err(anyhow!("{call} answered {}", code_name(code))),

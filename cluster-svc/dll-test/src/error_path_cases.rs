@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::{
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
 };
-use resmon_verifier::protocol::{Command, Fault, Kind, Point, Recording};
-use resmon_verifier::rules::Rule;
+use wolfden_verifier::protocol::{Command, Fault, Kind, Point, Recording};
+use wolfden_verifier::rules::Rule;
 
 use super::control_cases::{READ_CODES, read_private_properties};
 use super::fixture::{CaseFixture, quiet_timing, resource_name};

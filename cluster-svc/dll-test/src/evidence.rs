@@ -3,8 +3,8 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use resmon_verifier::protocol::{Activity, Finding, SiteId, Stack};
-use resmon_verifier::rules::{Rule, Severity};
+use wolfden_verifier::protocol::{Activity, Finding, SiteId, Stack};
+use wolfden_verifier::rules::{Rule, Severity};
 
 /// Number of the library's log lines shown with a failure.
 const LOG_TAIL_LINES: usize = 5;

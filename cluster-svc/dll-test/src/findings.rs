@@ -2,10 +2,10 @@
 
 use std::fmt::Write;
 
-use resmon_verifier::protocol::Finding;
-use resmon_verifier::rules::{Rule, Severity};
-use resmon_verifier::symbols::{Location, Symbols};
 use serde_json::{Value, json};
+use wolfden_verifier::protocol::Finding;
+use wolfden_verifier::rules::{Rule, Severity};
+use wolfden_verifier::symbols::{Location, Symbols};
 
 use super::evidence::Injection;
 

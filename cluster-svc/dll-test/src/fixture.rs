@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use cluster_api::Millis;
-use cluster_api::call::{EntryPoint, Status, Timing, TypeSpec};
-use cluster_api::registry::Batch;
-use resmon_verifier::protocol::{Point, SiteId};
+use wolfden_api::Millis;
+use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
+use wolfden_api::registry::Batch;
+use wolfden_verifier::protocol::{Point, SiteId};
 
 use super::author_inputs::Property;
 use super::evidence::{Injection, SharedEvidence};
@@ -118,7 +118,7 @@ impl CaseFixture {
         let points = points.into_iter().filter(|point| self.site.is_none_or(|site| site == point.site));
         let mut points: Vec<(usize, Point)> = points.enumerate().collect();
         let draw = |site: SiteId| {
-            cluster_api::digest(cluster_api::DIGEST_BASIS, &[self.seed, site].map(u64::to_le_bytes).concat())
+            wolfden_api::digest(wolfden_api::DIGEST_BASIS, &[self.seed, site].map(u64::to_le_bytes).concat())
         };
         points.sort_by_key(|(_, point)| (point.is_memory, draw(point.site)));
         points.truncate(limit);

@@ -1,8 +1,8 @@
 //! What a resource consists of while it is online, learned from one undisturbed Online and Terminate.
 
 use anyhow::Result;
-use resmon_verifier::protocol::{Activity, Kind, Point, Stack};
-use resmon_verifier::rules::Rule;
+use wolfden_verifier::protocol::{Activity, Kind, Point, Stack};
+use wolfden_verifier::rules::Rule;
 
 use super::instrumentation::{STOP_TIMEOUT, count};
 use super::monitor_harness::Harness;

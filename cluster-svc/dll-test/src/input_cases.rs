@@ -1,17 +1,17 @@
 //! Inputs that nobody has thought of: every control code with every kind of buffer, and other names and versions.
 
 use anyhow::{Context, Result, bail};
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::{
+use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
+use resapi_sys_mock::{property_list, wide};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::{
     self, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_FLAGS,
     CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES,
 };
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_MORE_DATA, ERROR_SUCCESS};
-use cluster_view::code_name;
-use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
-use resapi_sys_mock::{property_list, wide};
-use resmon_verifier::protocol::{Finding, Stack};
-use resmon_verifier::rules::Rule;
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_MORE_DATA, ERROR_SUCCESS};
+use wolfden_verifier::protocol::{Finding, Stack};
+use wolfden_verifier::rules::Rule;
+use wolfden_view::code_name;
 
 use super::control_cases::{check_buffer_sizes, code_label};
 use super::fixture::{CaseFixture, quiet_timing};

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 use resmon::protocol::HELLO_FRAMES;
-use resmon_verifier::protocol::{
+use wolfden_os::admission::blocking::{self, Connection};
+use wolfden_verifier::protocol::{
     Activity, Command, FRAMES, Fault, Finding, Holding, Kind, Message, Process, Progress, Recording, Reply, Running,
     Stack,
 };
-use resmon_verifier::rules::Rule;
-use wolfden_os::admission::blocking::{self, Connection};
+use wolfden_verifier::rules::Rule;
 
 use super::evidence::SharedEvidence;
 use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};

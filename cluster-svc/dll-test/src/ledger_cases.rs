@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::{
+use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
 };
-use resapi_sys_mock::property_list::{self, Value};
-use resmon_verifier::growth::Growth;
-use resmon_verifier::protocol::{Activity, Fault, Finding, Kind, Stack};
-use resmon_verifier::rules::Rule;
-use resmon_verifier::supervisor;
+use wolfden_verifier::growth::Growth;
+use wolfden_verifier::protocol::{Activity, Fault, Finding, Kind, Stack};
+use wolfden_verifier::rules::Rule;
+use wolfden_verifier::supervisor;
 
 use super::control_cases::{READ_CODES, TYPE_READ_CODES, read_private_properties};
 use super::fixture::{CaseFixture, describe_status, quiet_timing};
@@ -124,7 +124,7 @@ fn stop_and_compare(
     let online = harness.activity()?;
     stop(harness, id)?;
     harness.expect_stopped(&format!("{entry_point} is over"))?;
-    let is_of_online = |running: &resmon_verifier::protocol::Running| {
+    let is_of_online = |running: &wolfden_verifier::protocol::Running| {
         running.kind == Kind::Thread && running.stack.entry_point == "Online"
     };
     harness.wait_until_or_idle(LINGER_TIME, |harness| Ok(!harness.activity()?.running.iter().any(is_of_online)))?;

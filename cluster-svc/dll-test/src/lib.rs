@@ -35,7 +35,7 @@ mod test_cluster;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use resmon_verifier::rules::Rule;
+use wolfden_verifier::rules::Rule;
 
 use self::fixture::CaseFixture;
 use self::report::Report;

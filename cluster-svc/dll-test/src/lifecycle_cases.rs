@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use cluster_api::call::{EntryPoint, Status, Timing};
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
-use cluster_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
-use resmon_verifier::protocol::Stack;
-use resmon_verifier::rules::Rule;
+use wolfden_api::call::{EntryPoint, Status, Timing};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
+use wolfden_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
+use wolfden_verifier::protocol::Stack;
+use wolfden_verifier::rules::Rule;
 
 use super::fixture::{CaseFixture, describe_status, expect_status, quiet_timing, resource_name};
 use super::instrumentation::NOTICE_TIMEOUT;
@@ -142,7 +142,7 @@ fn question_after_failure(
     status: &Status,
 ) -> Result<Option<String>> {
     let described = super::property_cases::describe(harness, id)?;
-    let is_given = |name: &str| fixture.properties.iter().any(|given| cluster_api::names::same(&given.name, name));
+    let is_given = |name: &str| fixture.properties.iter().any(|given| wolfden_api::names::same(&given.name, name));
     let missing = described.into_iter().filter(|property| property.is_required && !is_given(&property.name));
     let missing: Vec<String> = missing.map(|property| property.name).collect();
     Ok(if !missing.is_empty() {

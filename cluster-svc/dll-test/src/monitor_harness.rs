@@ -8,17 +8,17 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
-use cluster_api::{Level, Millis, Refusal};
-use cluster_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
 use resmon::call_record;
 use resmon::harness::{MonitorConnection, Service};
 use resmon::protocol::{
     CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FromMonitor, LibraryInspection, LogComponent, RegistryCall, RegistryResponse,
     RequestId, TOKEN_VARIABLE, ToMonitor,
 };
-use resmon_verifier::protocol::{CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack, TEST_DIR_VARIABLE};
-use resmon_verifier::rules::Rule;
+use wolfden_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
+use wolfden_api::{Level, Millis, Refusal};
+use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
+use wolfden_verifier::protocol::{CONNECTION_VARIABLE, Command, Finding, Reply, Signal, Stack, TEST_DIR_VARIABLE};
+use wolfden_verifier::rules::Rule;
 
 use super::evidence::SharedEvidence;
 use super::folders::{Folders, node_name};
@@ -121,7 +121,7 @@ impl Harness {
             (ENDPOINT_VARIABLE, registry.cluster.as_ref().map_or(NO_CLUSTER, |cluster| &cluster.url).to_owned()),
             // Under the verifier it takes many seconds, and the finding has the stack.
             ("RUST_BACKTRACE", "0".into()),
-            (cluster_client::token::TOKEN_VARIABLE, String::new()),
+            (wolfden_client::token::TOKEN_VARIABLE, String::new()),
             (clusres::environment::SHARED_DIR_VARIABLE, shared_dir.display().to_string()),
             (clusres::environment::RUN_DIR_VARIABLE, run_dir.display().to_string()),
             (clusres::environment::NODE_VARIABLE, node.clone()),

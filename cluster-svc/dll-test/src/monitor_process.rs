@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_node::wine::standalone_session::StandaloneSession;
-use resmon_verifier::supervisor;
 use rustix::process::{Pid, Signal, kill_process};
+use wolfden_node::wine::standalone_session::StandaloneSession;
+use wolfden_verifier::supervisor;
 
 use super::sanitizers;
 

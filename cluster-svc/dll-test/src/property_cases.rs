@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::{
+use resapi_sys_mock::property_list::{self, Description, Format, Value};
+use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET,
     CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES as VALIDATE,
 };
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS};
-use cluster_api::names::same;
-use cluster_api::registry::{self, Batch, ValueType};
-use cluster_view::code_name;
-use resapi_sys_mock::property_list::{self, Description, Format, Value};
-use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
-use resmon_verifier::protocol::{Command, Fault, Finding, Recording};
-use resmon_verifier::rules::Rule;
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS};
+use wolfden_api::names::same;
+use wolfden_api::registry::{self, Batch, ValueType};
+use wolfden_verifier::protocol::{Command, Fault, Finding, Recording};
+use wolfden_verifier::rules::Rule;
+use wolfden_view::code_name;
 
 use super::author_inputs::Property;
 use super::control_cases::read_private_properties;
@@ -352,7 +352,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     let footprint = Footprint::learn(&mut harness, id)?;
     let (stored, is_checked) = (fixture.registry.parameters(id), checks_properties(&mut harness, id)?);
     harness.close(id)?;
-    let reads = |points: &[resmon_verifier::protocol::Point]| {
+    let reads = |points: &[wolfden_verifier::protocol::Point]| {
         let is_read = |function: &str| {
             ["ClusterRegQuery", "ClusterRegEnum", "ResUtilGet", "ClusterResourceControl"]
                 .iter()

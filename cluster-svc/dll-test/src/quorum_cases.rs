@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_api::Millis;
-use cluster_api::call::{EntryPoint, Status, Timing};
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CHARACTERISTICS;
-use cluster_api::codes::win32::ERROR_SUCCESS;
-use cluster_view::code_name;
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
+use wolfden_api::Millis;
+use wolfden_api::call::{EntryPoint, Status, Timing};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CHARACTERISTICS;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_view::code_name;
 
 use super::fixture::{CaseFixture, describe_status, expect_status};
 use super::ledger_cases::expect_no_leak;

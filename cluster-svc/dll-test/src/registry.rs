@@ -5,17 +5,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Result;
 use clusreg::{FileTime, Hive};
-use cluster_api::codes::win32;
-use cluster_api::registry::{Batch, Value, ValueType};
-use cluster_api::rpc::{Request, Response};
-use cluster_api::{Guid, Operation, Refusal};
-use cluster_engine::state::Command as EngineCommand;
 use resapi::testing::mock_cluster::{MockCluster, MockProvider};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resmon::protocol::{RegistryCall, RegistryResponse};
-use resmon_client::cluster_queries::control_response;
-use resmon_client::registry_calls::{self, RegistryAction};
+use wolfden_api::codes::win32;
+use wolfden_api::registry::{Batch, Value, ValueType};
+use wolfden_api::rpc::{Request, Response};
+use wolfden_api::{Guid, Operation, Refusal};
+use wolfden_engine::state::Command as EngineCommand;
 use wolfden_os::node_paths::NodePaths;
+use wolfden_resmon_client::cluster_queries::control_response;
+use wolfden_resmon_client::registry_calls::{self, RegistryAction};
 
 use super::fixture::resource_name;
 use super::folders::{Folders, provider_disk};

@@ -5,14 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
-use cluster_api::call::TypeSpec;
-use cluster_node::wine::host_selection::is_windows_dll;
-use cluster_node::wine::standalone_session::StandaloneSession;
-use resmon_verifier::protocol::{Finding, SiteId, Stack};
-use resmon_verifier::rules::{Rule, Severity};
-use resmon_verifier::symbols::Symbols;
+use wolfden_api::call::TypeSpec;
+use wolfden_node::wine::host_selection::is_windows_dll;
+use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_verifier::protocol::{Finding, SiteId, Stack};
+use wolfden_verifier::rules::{Rule, Severity};
+use wolfden_verifier::symbols::Symbols;
 
 use super::author_inputs::{HelperCommands, Property};
 use super::evidence::{Evidence, SharedEvidence};
@@ -98,7 +98,7 @@ impl<'a> Runner<'a> {
             library: TypeSpec { name: options.resource_type.clone(), dll_name: dll_name.to_owned() },
             properties,
             has_verifier: wine.is_some()
-                || (resmon_verifier::instrumentation::IS_SUPPORTED && wolfden_os::extras::are_enabled()),
+                || (wolfden_verifier::instrumentation::IS_SUPPORTED && wolfden_os::extras::are_enabled()),
             hosting: Hosting { wine, preload: sanitizers::runtime(Path::new(dll_name))? },
             cluster: None,
             has_providers: false,

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 use object::{Object, ObjectSection, ObjectSymbol};
-use resmon_verifier::protocol::{Finding, Stack};
-use resmon_verifier::rules::Rule;
+use wolfden_verifier::protocol::{Finding, Stack};
+use wolfden_verifier::rules::Rule;
 
 /// Come before the user's own options. Leaks are the ledger's affair, and lines are looked up here.
 const OPTIONS: [(&str, &str); 3] = [

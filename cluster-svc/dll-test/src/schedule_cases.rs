@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
 use resmon::protocol::{CALL_IS_ALIVE, CALL_LOOKS_ALIVE};
-use resmon_verifier::protocol::{Fault, Kind, Point, ThreadState};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES};
+use wolfden_verifier::protocol::{Fault, Kind, Point, ThreadState};
 
 use super::control_cases::read_private_properties;
 use super::fixture::{CaseFixture, expect_status, quiet_timing};
@@ -149,10 +149,10 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
     };
     let before = harness.holdings()?;
     let tried = both_sides(fixture, &points, "Terminate", |point, fault| {
-        let earlier = resmon_verifier::growth::Growth::new(harness.holdings()?);
+        let earlier = wolfden_verifier::growth::Growth::new(harness.holdings()?);
         interrupt(&mut harness, point, fault)?;
         let now = harness.holdings()?;
-        let is_new = |holding: &resmon_verifier::protocol::Holding| {
+        let is_new = |holding: &wolfden_verifier::protocol::Holding| {
             before.iter().all(|known| known.site != holding.site || known.count < holding.count)
         };
         if earlier.grown(&now).iter().any(is_new) {

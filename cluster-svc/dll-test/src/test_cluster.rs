@@ -10,18 +10,18 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_api::codes::win32::ERROR_IO_PENDING;
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::rpc::{Kind, Request, Response};
-use cluster_api::{GroupRef, Guid, Operation};
-use cluster_client::session::Session;
-use cluster_engine::state::properties::{Profile, Timing};
-use cluster_lab::{LabOptions, RunningLab};
-use cluster_view::code_name;
 use resapi_sys_mock::abi::ClusterResourceOnline;
 use tokio::sync::oneshot;
+use wolfden_api::codes::win32::ERROR_IO_PENDING;
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::rpc::{Kind, Request, Response};
+use wolfden_api::{GroupRef, Guid, Operation};
+use wolfden_client::session::Session;
+use wolfden_engine::state::properties::{Profile, Timing};
+use wolfden_lab::{LabOptions, RunningLab};
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_view::code_name;
 
 use super::folders::{DISK_METADATA, Folders, provider_disk};
 use super::instrumentation::POLL_PAUSE;

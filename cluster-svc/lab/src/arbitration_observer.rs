@@ -1,6 +1,6 @@
 //! Watches what the quorum resource's Arbitrate promises, whatever its library is written in.
 //!
-//! The nodes and the lab write what happens to one file ([`cluster_node::arbitration_record`]). [`Observer`] judges that
+//! The nodes and the lab write what happens to one file ([`wolfden_node::arbitration_record`]). [`Observer`] judges that
 //! history by three invariants, and the lab reports what is broken as an event:
 //!
 //! - `one_owner`: no two running nodes own the device. A node owns it from Arbitrate's success until it releases it or its
@@ -13,9 +13,9 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::{io, mem};
 
-use cluster_api::Level;
-use cluster_api::codes::win32::ERROR_SUCCESS;
-use cluster_node::arbitration_record::{self, ArbitrationEvent, ArbitrationRecord};
+use wolfden_api::Level;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_node::arbitration_record::{self, ArbitrationEvent, ArbitrationRecord};
 use wolfden_os::{lab_clock, private_files};
 
 use super::lab_state::LabState;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use cluster_server::rest::Authenticator;
+use wolfden_server::rest::Authenticator;
 
 /// The page in the lab's directory that redirects a browser to the dashboard.
 pub(super) const REDIRECT_PAGE: &str = "open-dashboard.html";

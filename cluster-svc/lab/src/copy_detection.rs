@@ -1,5 +1,5 @@
 //! A lab whose folder is a copy of another one, or was restored from a backup (see
-//! [`cluster_node::store::fork_cluster`]).
+//! [`wolfden_node::store::fork_cluster`]).
 //!
 //! This is checked before anything starts: a copy's PID files refer to the original's processes, and its nodes would
 //! contact the original's.
@@ -7,8 +7,8 @@
 use std::path::Path;
 
 use super::error::LabError;
-use cluster_node::store::fork_cluster::{self, ProvenanceSummary};
-use cluster_node::store::identity::FILE_NAME;
+use wolfden_node::store::fork_cluster::{self, ProvenanceSummary};
+use wolfden_node::store::identity::FILE_NAME;
 
 /// Checks whether this folder is a copy, and if needed turns it into a separate cluster. Returns a message for the user
 /// in that case.

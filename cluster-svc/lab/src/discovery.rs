@@ -6,10 +6,10 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-pub use cluster_client::discovery::LabRecord;
-use cluster_client::discovery::{lab_file, recorded_labs};
-use cluster_node::store::identity::replace_file;
 use rustix::fs::{FlockOperation, flock};
+pub use wolfden_client::discovery::LabRecord;
+use wolfden_client::discovery::{lab_file, recorded_labs};
+use wolfden_node::store::identity::replace_file;
 use wolfden_os::{private_files, process_info};
 
 use super::lab_state::LabState;

@@ -1,10 +1,10 @@
 //! What a starting lab says about the Windows that it emulates, and about the times in which it departs from it.
 
-use cluster_api::WindowsVersion;
-use cluster_api::rpc::Kind;
-use cluster_engine::state::properties::common::cluster::{SAME_SUBNET_DELAY, SAME_SUBNET_THRESHOLD};
-use cluster_engine::state::properties::{self, Profile, Timing};
-use cluster_view::ClusterView;
+use wolfden_api::WindowsVersion;
+use wolfden_api::rpc::Kind;
+use wolfden_engine::state::properties::common::cluster::{SAME_SUBNET_DELAY, SAME_SUBNET_THRESHOLD};
+use wolfden_engine::state::properties::{self, Profile, Timing};
+use wolfden_view::ClusterView;
 
 /// The lines to print. A folder keeps the version and the times that it was formed with, whatever is `requested` now.
 pub(super) fn describe(cluster: &ClusterView, requested: Profile) -> Vec<String> {

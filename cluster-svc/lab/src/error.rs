@@ -4,9 +4,9 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cluster_engine::LayoutError;
-use cluster_node::net::join::NodeNameError;
-use cluster_node::store::fork_cluster::ForkError;
+use wolfden_engine::LayoutError;
+use wolfden_node::net::join::NodeNameError;
+use wolfden_node::store::fork_cluster::ForkError;
 
 use super::node_process::READY_TIMEOUT;
 use super::options::MAX_NODES;
@@ -43,7 +43,7 @@ pub enum LabError {
     #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
     NotALab(PathBuf),
     #[error(transparent)]
-    OtherVersion(cluster_node::store::identity::IdentityError),
+    OtherVersion(wolfden_node::store::identity::IdentityError),
     #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]
     FolderGone(PathBuf),
     #[error(
@@ -92,7 +92,7 @@ pub enum LabError {
     #[error("the lab cannot make requests: {0}")]
     Client(reqwest::Error),
     #[error("the lab cannot make requests: {0}")]
-    RestClient(#[from] cluster_client::rest::Error),
+    RestClient(#[from] wolfden_client::rest::Error),
     #[error("the lab cannot install signal handlers: {0}")]
     Signals(io::Error),
 }

@@ -11,12 +11,12 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
-use cluster_client::rest::{self, EventStream};
-use cluster_server::rest::QueryParams;
-use cluster_server::rest::handlers::event_stream::StreamQuery;
 use futures_util::{Stream, StreamExt as _, stream};
 use serde_json::{Value, json};
 use tokio::sync::watch;
+use wolfden_client::rest::{self, EventStream};
+use wolfden_server::rest::QueryParams;
+use wolfden_server::rest::handlers::event_stream::StreamQuery;
 
 use super::lab_state::LabState;
 

@@ -1,19 +1,19 @@
 //! Injects a [`Fault`] into a lab, for `cluster lab`, the dashboard and `cluster scenario run --real`.
 
-use cluster_api::codes::win32;
-use cluster_api::{Refusal, RequestError};
-use cluster_client::rest::{self, Call, Client, NodeAction};
-use cluster_engine::NetworkLayout;
-use cluster_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
-use cluster_sim::scenario::script::{Action, StepKind};
-use cluster_sim::scenario::{Names, SimError, parse_line};
-use cluster_view::admin_command::verbs::LabChange;
-use cluster_view::admin_command::{AdminCommand, CommandLine};
-use cluster_view::lab::{
+use futures_util::future::join_all;
+use wolfden_api::codes::win32;
+use wolfden_api::{Refusal, RequestError};
+use wolfden_client::rest::{self, Call, Client, NodeAction};
+use wolfden_engine::NetworkLayout;
+use wolfden_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
+use wolfden_sim::scenario::script::{Action, StepKind};
+use wolfden_sim::scenario::{Names, SimError, parse_line};
+use wolfden_view::admin_command::verbs::LabChange;
+use wolfden_view::admin_command::{AdminCommand, CommandLine};
+use wolfden_view::lab::{
     CableChange, KillRequest, LabView, LinkChange, PartitionRequest, SiteAction, StartSwitches, StorageChange,
 };
-use cluster_view::states::ResourceState;
-use futures_util::future::join_all;
+use wolfden_view::states::ResourceState;
 
 /// The fault that a scenario would read from the same command.
 ///

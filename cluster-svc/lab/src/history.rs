@@ -9,10 +9,10 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use cluster_server::rest::handlers::history::records_path;
-use cluster_server::rest::history_collector::RecordSource;
-use cluster_view::history::{Cuts, Fact, NodeRecords, Process, RecordCursor};
 use wolfden_os::{lab_clock, process_info};
+use wolfden_server::rest::handlers::history::records_path;
+use wolfden_server::rest::history_collector::RecordSource;
+use wolfden_view::history::{Cuts, Fact, NodeRecords, Process, RecordCursor};
 
 use super::lab_state::LabState;
 use super::node_process::ServiceProcess;

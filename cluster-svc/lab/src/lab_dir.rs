@@ -4,7 +4,7 @@
 //!
 //! The lab process locks `lab.lock` in it and records its identity and address there. The OS releases the lock however
 //! the process exits, so a dead lab blocks nothing. Its leftover processes exit by themselves, and the next lab waits
-//! for them ([`terminate_orphan`](cluster_node::lifecycle::fencing::terminate_orphan)).
+//! for them ([`terminate_orphan`](wolfden_node::lifecycle::fencing::terminate_orphan)).
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
@@ -13,11 +13,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_node::security::certificate_authority;
-use cluster_node::store::identity::{self, Identity};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
+use wolfden_node::security::certificate_authority;
+use wolfden_node::store::identity::{self, Identity};
 use wolfden_os::scratch_dir::ScratchDir;
 use wolfden_os::{private_files, searchable_dirs};
 
@@ -32,7 +32,7 @@ pub(super) const OWN_ENTRIES: [&str; 9] = [
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
     cloud_witness::FOLDER,
-    cluster_client::token::FILE_NAME,
+    wolfden_client::token::FILE_NAME,
     detach::LOG_FILE,
     networks::LAYOUT_FILE,
     node_list::FILE_NAME,

@@ -9,17 +9,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use clusres::storage::device::StoragePath;
-use cluster_api::Level;
-use cluster_client::rest;
-use cluster_engine::{Change, Component, NetworkLayout, Notice, ProcessState, Subject};
-use cluster_node::clock::Clock;
-use cluster_node::security::api_token::Token;
-use cluster_server::rest::history_collector::HistoryCollector;
-use cluster_view::NoticeView;
-use cluster_view::history::Cuts;
-use cluster_view::lab::{EndRequest, LabNodeView, LabView, LinkView};
 use tokio::sync::{Notify, watch};
+use wolfden_api::Level;
+use wolfden_client::rest;
+use wolfden_engine::{Change, Component, NetworkLayout, Notice, ProcessState, Subject};
+use wolfden_node::clock::Clock;
+use wolfden_node::security::api_token::Token;
 use wolfden_os::lab_clock::ClockKeeper;
+use wolfden_server::rest::history_collector::HistoryCollector;
+use wolfden_view::NoticeView;
+use wolfden_view::history::Cuts;
+use wolfden_view::lab::{EndRequest, LabNodeView, LabView, LinkView};
 
 use super::addresses::Addresses;
 use super::error::{LabError, NodeFailure};
@@ -231,7 +231,7 @@ impl LabState {
 
     /// A node's name as the lab writes it; an unknown one as it is. Names are case-insensitive, like all in the cluster.
     pub(super) fn resolve_name(&self, name: &str) -> String {
-        self.names().into_iter().find(|known| cluster_api::names::same(known, name)).unwrap_or_else(|| name.to_owned())
+        self.names().into_iter().find(|known| wolfden_api::names::same(known, name)).unwrap_or_else(|| name.to_owned())
     }
 
     /// A number that grows with every change of the lab.

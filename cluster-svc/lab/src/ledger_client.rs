@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use cluster_api::Time;
-use cluster_node::clock::Clock;
-use cluster_server::rest::QueryParams;
-use cluster_view::lab_client::{ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt};
-use cluster_view::rfc3339;
 use tokio::time::{Instant, MissedTickBehavior};
+use wolfden_api::Time;
+use wolfden_node::clock::Clock;
+use wolfden_server::rest::QueryParams;
+use wolfden_view::lab_client::{ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt};
+use wolfden_view::rfc3339;
 
 use super::lab_state::LabState;
 

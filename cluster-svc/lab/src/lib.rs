@@ -95,14 +95,14 @@ pub use self::node_actions::is_start_failure;
 pub use self::node_list::node_folders;
 pub use self::options::{DEFAULT_CLUSTER_NAME, DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild};
 pub use self::samples::find_built_library;
-use cluster_node::clock::Clock;
-use cluster_node::security::api_tls;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::certificate_authority::{self, CertificateAuthority};
-use cluster_server::http::PlainHttp;
-use cluster_server::rest::Authenticator;
-use cluster_server::rest::exposure::Exposure;
-use cluster_server::{http, startup};
+use wolfden_node::clock::Clock;
+use wolfden_node::security::api_tls;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::certificate_authority::{self, CertificateAuthority};
+use wolfden_server::http::PlainHttp;
+use wolfden_server::rest::Authenticator;
+use wolfden_server::rest::exposure::Exposure;
+use wolfden_server::{http, startup};
 
 /// How long a starting lab waits for the cluster to say what it emulates.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -211,13 +211,13 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     if let Ok(Ok(cluster)) = tokio::time::timeout(DESCRIBE_TIMEOUT, lab.state.rest.cluster().into_future()).await {
         emulation::describe(&cluster, *profile).iter().for_each(|line| print_line!("{line}"));
     }
-    remarks.extend(cluster_server::rest::dashboard_notice().map(str::to_owned));
+    remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
     let stay_stopped =
         |name| format!("{name} stays stopped because of --nodes; start it with `cluster node start {name}`");
     remarks.extend(node_process::left_stopped(&lab.state).into_iter().map(stay_stopped));
     let name = lab.state.cluster_name();
-    if cluster_name.as_ref().is_some_and(|wanted| !cluster_api::names::same(wanted, &name)) {
+    if cluster_name.as_ref().is_some_and(|wanted| !wolfden_api::names::same(wanted, &name)) {
         remarks.push(format!(
             "--name applies only to a new cluster, but this folder already contains {name}; see `cluster rename`"
         ));

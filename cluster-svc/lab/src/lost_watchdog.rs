@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_node::lifecycle::process_files::{self, NodeProcess};
 use tokio::net::unix::pipe;
+use wolfden_node::lifecycle::process_files::{self, NodeProcess};
 use wolfden_os::{extras, process_info};
 
 use super::lab_state::LabState;

@@ -7,12 +7,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::codes::win32;
-use cluster_api::{Level, Refusal, names};
-use cluster_engine::ProcessState;
-use cluster_node::store::identity;
-use cluster_view::history::{Fact, Process};
-use cluster_view::lab::NewNode;
+use wolfden_api::codes::win32;
+use wolfden_api::{Level, Refusal, names};
+use wolfden_engine::ProcessState;
+use wolfden_node::store::identity;
+use wolfden_view::history::{Fact, Process};
+use wolfden_view::lab::NewNode;
 
 use super::lab_dir::has_node;
 use super::lab_state::LabState;

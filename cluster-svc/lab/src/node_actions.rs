@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clusres::environment::LAB_VARIABLE;
-use cluster_api::codes::win32;
-use cluster_api::{Level, Refusal};
-use cluster_engine::ProcessState;
-use cluster_node::arbitration_record::ArbitrationEvent;
-use cluster_node::lifecycle::process_files;
-use cluster_view::history::Process;
-use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
 use rustix::process::Signal;
+use wolfden_api::codes::win32;
+use wolfden_api::{Level, Refusal};
+use wolfden_engine::ProcessState;
+use wolfden_node::arbitration_record::ArbitrationEvent;
+use wolfden_node::lifecycle::process_files;
 use wolfden_os::extras::cgroup;
 use wolfden_os::process_info;
 use wolfden_os::process_set::ProcessSet;
+use wolfden_view::history::Process;
+use wolfden_view::lab::StartSwitches;
 
 use super::lab_state::LabState;
 use super::node_process::{self, LabNode, ServiceProcess};

@@ -3,11 +3,11 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use cluster_api::names;
-use cluster_node::lifecycle::start::is_node_folder;
-use cluster_node::net::join::check_node_name;
-use cluster_node::store::identity::replace_file;
 use serde::{Deserialize, Serialize};
+use wolfden_api::names;
+use wolfden_node::lifecycle::start::is_node_folder;
+use wolfden_node::net::join::check_node_name;
+use wolfden_node::store::identity::replace_file;
 
 use super::error::{LabError, NameError};
 use super::lab_dir::OWN_ENTRIES;
@@ -175,7 +175,7 @@ mod tests {
     fn nodes_are_found_by_their_folders_without_the_file() {
         let temp = tempfile::tempdir().expect("temp dir");
         for name in ["n10", "n2", "n1"] {
-            cluster_node::lifecycle::start::claim_node_folder(&temp.path().join(name)).expect("created");
+            wolfden_node::lifecycle::start::claim_node_folder(&temp.path().join(name)).expect("created");
         }
         std::fs::create_dir_all(temp.path().join("src/store")).expect("created");
         let mut records = load(temp.path()).expect("there is no file");

@@ -12,24 +12,24 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::Level;
-use cluster_engine::ProcessState;
-use cluster_node::arbitration_record::ArbitrationEvent;
-use cluster_node::lifecycle::process_files::NodeProcess;
-use cluster_node::lifecycle::{fencing, panic_record, process_files};
-use cluster_node::store::identity::FILE_NAME;
-use cluster_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
-use cluster_view::history::Process;
-use cluster_view::lab::StartSwitches;
 use futures_util::future::join_all;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::oneshot;
+use wolfden_api::Level;
+use wolfden_engine::ProcessState;
+use wolfden_node::arbitration_record::ArbitrationEvent;
+use wolfden_node::lifecycle::process_files::NodeProcess;
+use wolfden_node::lifecycle::{fencing, panic_record, process_files};
+use wolfden_node::store::identity::FILE_NAME;
 use wolfden_os::lab_clock::{self, ClockKeeper};
 use wolfden_os::node_paths::NodePaths;
 use wolfden_os::private_files;
 use wolfden_os::process_set::ProcessSet;
+use wolfden_server::startup::{ERROR_PREFIX, EXIT_BAD_DATA, ReadyLine};
+use wolfden_view::history::Process;
+use wolfden_view::lab::StartSwitches;
 
 use super::error::{LabError, NodeFailure};
 use super::lab_dir::has_node;
@@ -205,7 +205,7 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     let rebuild_target = match &lab.options.rebuild {
         Rebuild::Never | Rebuild::Damaged => None,
         Rebuild::Node(wanted) => {
-            let found = cluster_api::names::find(names.iter(), wanted, |name| name);
+            let found = wolfden_api::names::find(names.iter(), wanted, |name| name);
             Some(found.ok_or_else(|| LabError::UnknownNode { name: wanted.clone(), nodes: names.clone() })?.clone())
         }
     };
@@ -251,7 +251,7 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
 /// The members and new nodes that the options ask for, and the evicted nodes that they name.
 fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     let count = lab.options.nodes.map_or(usize::MAX, |count| count as usize);
-    let is_named = |name: &String| lab.options.node_names.iter().any(|named| cluster_api::names::same(named, name));
+    let is_named = |name: &String| lab.options.node_names.iter().any(|named| wolfden_api::names::same(named, name));
     let (mut members, mut returning) = (Vec::new(), Vec::new());
     let records = lab.state().records();
     for (position, NodeRecord { name, is_evicted, .. }) in records.into_iter().enumerate() {

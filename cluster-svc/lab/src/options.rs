@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use cluster_engine::state::properties::{LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing};
-use cluster_server::cmrp::ForeignClients;
-use cluster_server::rest::exposure::Exposure;
+use wolfden_engine::state::properties::{LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing};
+use wolfden_server::cmrp::ForeignClients;
+use wolfden_server::rest::exposure::Exposure;
 
 /// The dashboard's default port.
 pub const DEFAULT_PORT: u16 = 7820;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_server::rest::parse_json_body;
-use cluster_view::lab::PartitionRequest;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_server::rest::parse_json_body;
+use wolfden_view::lab::PartitionRequest;
 
 use super::lab_state::LabState;
 use super::routes::to_response;
-use cluster_server::rest::error::ApiError;
+use wolfden_server::rest::error::ApiError;
 
 pub(super) async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     let request: PartitionRequest = match parse_json_body(&body) {
@@ -40,8 +40,8 @@ fn resolve_sides(
     for side in &request.sides {
         let mut resolved = Vec::new();
         for name in side {
-            let Some(index) = unassigned.iter().position(|candidate| cluster_api::names::same(candidate, name)) else {
-                let text = match names.iter().any(|candidate| cluster_api::names::same(candidate, name)) {
+            let Some(index) = unassigned.iter().position(|candidate| wolfden_api::names::same(candidate, name)) else {
+                let text = match names.iter().any(|candidate| wolfden_api::names::same(candidate, name)) {
                     true => format!("{name} is listed more than once; list every node exactly once"),
                     false => format!("the lab has no node '{name}'; its nodes are {}", names.join(", ")),
                 };

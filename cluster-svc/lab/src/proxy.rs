@@ -11,19 +11,19 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::{Level, Refusal, RequestError, names};
-use cluster_view::simulation::SimulationState;
-use cluster_view::{Accepted, parse_level};
 use serde_json::Value;
+use wolfden_api::codes::win32;
+use wolfden_api::{Level, Refusal, RequestError, names};
+use wolfden_view::simulation::SimulationState;
+use wolfden_view::{Accepted, parse_level};
 
 use super::lab_state::LabState;
 use super::routes::Wait;
 use super::{discovery, status_poll};
-use cluster_server::http::{self, large_responses};
-use cluster_server::rest::consistency;
-use cluster_server::rest::error::ApiError;
-use cluster_server::rest::{MAX_IMPORT_BYTES, reject_dot_segments};
+use wolfden_server::http::{self, large_responses};
+use wolfden_server::rest::consistency;
+use wolfden_server::rest::error::ApiError;
+use wolfden_server::rest::{MAX_IMPORT_BYTES, reject_dot_segments};
 
 /// The longest body that is passed on, in bytes; nodes refuse what is over their own limit.
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;

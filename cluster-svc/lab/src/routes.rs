@@ -13,19 +13,19 @@ use axum::middleware::from_extractor;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any, get, on, post, put};
 use axum::{Json, Router};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_server::requests::backend::BoxFuture;
-use cluster_server::rest::auth::{AuthError, READ_ONLY_TOKENS_KEY};
-use cluster_server::rest::error::ApiError;
-use cluster_server::rest::handlers::events_and_log::{LogQuery, log_response};
-use cluster_server::rest::lab_routes::LabRoute;
-use cluster_server::rest::{
+use serde::de::DeserializeOwned;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_server::requests::backend::BoxFuture;
+use wolfden_server::rest::auth::{AuthError, READ_ONLY_TOKENS_KEY};
+use wolfden_server::rest::error::ApiError;
+use wolfden_server::rest::handlers::events_and_log::{LogQuery, log_response};
+use wolfden_server::rest::lab_routes::LabRoute;
+use wolfden_server::rest::{
     Authenticator, MAX_IMPORT_BYTES, QueryParams, WaitQuery, create_link, page_router, parse_json_body,
 };
-use cluster_view::lab::{EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode, StartSwitches};
-use cluster_view::request::PREFIX;
-use serde::de::DeserializeOwned;
+use wolfden_view::lab::{EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode, StartSwitches};
+use wolfden_view::request::PREFIX;
 
 use super::lab_state::LabState;
 use super::node_actions::invalid_state;
@@ -293,7 +293,7 @@ pub(super) fn to_response(lab: &LabState, result: Result<(), Refusal>) -> Respon
 impl LabState {
     async fn set_link(&self, change: &LinkChange) -> Result<(), Refusal> {
         let resolve_name =
-            |name: &String| self.names().into_iter().find(|candidate| cluster_api::names::same(candidate, name));
+            |name: &String| self.names().into_iter().find(|candidate| wolfden_api::names::same(candidate, name));
         let require_node = |name: &String| {
             let text = format!("the lab has no node '{name}'; its nodes are {}", self.names().join(", "));
             resolve_name(name)

@@ -17,16 +17,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clusres::network::address_mapping::map_to_loopback;
-use cluster_api::codes::win32;
-use cluster_api::rpc::Kind;
-use cluster_client::rest;
-use cluster_engine::NetworkLayout;
-use cluster_engine::state::properties::Timing;
-use cluster_view::request::{
+use serde_json::Value;
+use wolfden_api::codes::win32;
+use wolfden_api::rpc::Kind;
+use wolfden_client::rest;
+use wolfden_engine::NetworkLayout;
+use wolfden_engine::state::properties::Timing;
+use wolfden_os::network::loopback_fallback;
+use wolfden_view::request::{
     Dependencies, Locks, NewGroup, NewResource, NewSet, NewType, ObjectPatch, SetQuorum, Target,
 };
-use serde_json::Value;
-use wolfden_os::network::loopback_fallback;
 
 use super::lab_state::LabState;
 use super::ledger_client::LedgerClient;

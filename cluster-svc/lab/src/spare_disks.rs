@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
 
 use super::error::LabError;
 use super::lab_state::LabState;

@@ -9,7 +9,7 @@ use super::arbitration_observer::RecordReader;
 use super::lab_state::LabState;
 use super::node_process::{LabNode, ServiceProcess};
 use super::{discovery, membership};
-use cluster_node::net::lab_endpoints::{ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged};
+use wolfden_node::net::lab_endpoints::{ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged};
 
 /// How often the nodes are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -9,7 +9,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use cluster_api::{Millis, Time};
+use wolfden_api::{Millis, Time};
 use wolfden_os::lab_clock;
 
 /// The source of engine time. Copies agree.

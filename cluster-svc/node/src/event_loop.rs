@@ -28,13 +28,13 @@ use std::time::Duration;
 
 use clusreg::VecSet;
 use clusreg::store::StoreError;
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::{Guid, NodeId, Time};
-use cluster_engine::Engine;
-use cluster_engine::{DeviceRecord, Effect, Event};
-use cluster_engine::{Lineage, Notice};
 use resmon::protocol::CONTROL_AS_USER;
 use tokio::sync::{mpsc, watch};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::Engine;
+use wolfden_engine::{DeviceRecord, Effect, Event};
+use wolfden_engine::{Lineage, Notice};
 
 use super::clock::Clock;
 use super::log::LogWriter;

@@ -6,11 +6,11 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use cluster_api::Refusal;
-use cluster_api::codes::win32::ERROR_BAD_EXE_FORMAT;
 use object::read::elf::{Dyn, FileHeader, ProgramHeader};
 use object::read::pe::PeFile64;
 use object::{Endianness, LittleEndian, ReadCache, ReadRef, elf, pe};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::ERROR_BAD_EXE_FORMAT;
 
 use crate::wine::host_selection::{WineHosting, is_windows_dll};
 use crate::wine::prefix::PREFIX_DIR;

@@ -16,10 +16,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-use cluster_api::{Level, Time};
-use cluster_engine::Notice;
-use cluster_engine::state::ClusterConfig;
 use time::UtcDateTime;
+use wolfden_api::{Level, Time};
+use wolfden_engine::Notice;
+use wolfden_engine::state::ClusterConfig;
 
 use super::clock::Clock;
 
@@ -134,7 +134,7 @@ impl LogWriter {
     /// Logs that a client sends a control code to this resource or type.
     pub fn log_control(&self, code: u32, target: &str) {
         if self.settings.log_controls.load(Ordering::Relaxed) {
-            let name = cluster_api::codes::control::name(code).unwrap_or("a code of its own");
+            let name = wolfden_api::codes::control::name(code).unwrap_or("a code of its own");
             self.info("RCM", format!("'{target}' is sent the control code 0x{code:08x}, {name}."));
         }
     }
@@ -311,7 +311,7 @@ mod tests {
     fn cluster_properties_set_log_level_and_size() {
         let config_with = |name: &str, value: u32| {
             let batch =
-                cluster_api::registry::Batch::at("").set_value(name, cluster_api::registry::Value::dword(value));
+                wolfden_api::registry::Batch::at("").set_value(name, wolfden_api::registry::Value::dword(value));
             let mut hive = clusreg::Hive::new();
             hive.apply(&batch, clusreg::FileTime(1)).expect("valid batch");
             ClusterConfig::read(&hive)

@@ -15,13 +15,13 @@ use std::collections::BTreeMap;
 use std::io;
 
 use clusreg::Hive;
-use cluster_api::call::{Arguments, EntryPoint, MonitorKey, TypeSpec};
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, is_read_only};
-use cluster_api::codes::win32;
-use cluster_api::{Guid, Refusal, RequestError, Time};
 use resmon::MAX_RESOURCES;
 use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion, RequestId, ToMonitor};
 use tokio::sync::{mpsc, oneshot, watch};
+use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, TypeSpec};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, is_read_only};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Refusal, RequestError, Time};
 
 use self::monitor_index::MonitorIndex;
 use super::event_loop::{Input, ResourceTypeRef};

@@ -10,15 +10,15 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cluster_api::call::MonitorKey;
-use cluster_api::codes::win32;
-use cluster_api::{Guid, NodeId, Refusal, RequestError, Time};
-use cluster_engine::Engine;
-use cluster_engine::Notice;
-use cluster_engine::state::{ClusterState, Command, CommandOutput, Update};
-use cluster_view::history::{NodeRecords, RecordCursor};
 use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
+use wolfden_api::call::MonitorKey;
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
+use wolfden_engine::Engine;
+use wolfden_engine::Notice;
+use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
+use wolfden_view::history::{NodeRecords, RecordCursor};
 
 use super::event_loop::{Input, ResourceTypeRef};
 use super::log::history_records::HistoryRecords;
@@ -139,7 +139,7 @@ impl NodeHandle {
     }
 
     /// Waits until this node has applied everything committed before this call, through any node. False when that
-    /// cannot be confirmed, at the latest after [`cluster_engine::CLIENT_TIMEOUT`]: its state may be stale.
+    /// cannot be confirmed, at the latest after [`wolfden_engine::CLIENT_TIMEOUT`]: its state may be stale.
     pub async fn catch_up(&self) -> bool {
         let (reply, is_current) = oneshot::channel();
         self.inner.inbox.send(Input::CatchUp(reply)).await.is_ok() && is_current.await.unwrap_or(false)
@@ -319,7 +319,7 @@ impl NodeHandle {
     }
 
     /// Delays and drops what comes from a node as a link of this quality would. For labs only.
-    pub fn set_link_quality(&self, node: NodeId, quality: cluster_api::link::LinkQuality) {
+    pub fn set_link_quality(&self, node: NodeId, quality: wolfden_api::link::LinkQuality) {
         self.inner.peers.set_quality(node, quality);
     }
 

@@ -23,10 +23,10 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
 use clusreg::store::StoreError;
-use cluster_api::Millis;
-use cluster_engine::replica::{RaftSnapshot, StoredState, StoredStateError, VoterId, Write};
-use cluster_engine::state::ClusterState;
 use tokio::sync::{oneshot, watch};
+use wolfden_api::Millis;
+use wolfden_engine::replica::{RaftSnapshot, StoredState, StoredStateError, VoterId, Write};
+use wolfden_engine::state::ClusterState;
 
 use super::clock::Clock;
 use super::log::LogWriter;

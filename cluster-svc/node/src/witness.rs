@@ -25,11 +25,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 
 use clusres::storage::device::StoragePath;
-use cluster_api::codes::win32;
-use cluster_api::{Guid, NodeId, Refusal, Time};
-use cluster_engine::replica::{StoredState, VoterId, Write};
-use cluster_engine::{DeviceRecord, Event, PeerMessage};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, NodeId, Refusal, Time};
+use wolfden_engine::replica::{StoredState, VoterId, Write};
+use wolfden_engine::{DeviceRecord, Event, PeerMessage};
 
 use super::log::LogWriter;
 use super::security::resource_encryption::ResourceCipher;
@@ -112,7 +112,7 @@ pub(super) struct AcquireRequest {
     pub(super) may_create: bool,
 }
 
-/// An [`Effect::WitnessPoll`](cluster_engine::Effect::WitnessPoll).
+/// An [`Effect::WitnessPoll`](wolfden_engine::Effect::WitnessPoll).
 #[derive(Clone, Debug)]
 pub(super) struct PollRequest {
     pub(super) resource: Guid,

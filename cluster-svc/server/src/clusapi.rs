@@ -1,4 +1,4 @@
-//! Serves clusapi requests: the server side of `cluster_api::rpc`.
+//! Serves clusapi requests: the server side of `wolfden_api::rpc`.
 //!
 //! The protocol shares the REST API's address and authentication. A request for [`rpc::PATH`] that names the protocol
 //! in its `Upgrade` header switches from HTTP to a sequence of requests and responses; without that header it returns
@@ -15,13 +15,13 @@ use axum::extract::{Extension, Request as HttpRequest, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::get;
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_api::frame::{FrameCodec, FrameError};
-use cluster_api::rpc::{self, Request, Response};
-use cluster_node::NodeHandle;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_api::frame::{FrameCodec, FrameError};
+use wolfden_api::rpc::{self, Request, Response};
+use wolfden_node::NodeHandle;
 
 use crate::http::{self, large_responses};
 use crate::requests::{self, RequestHandler, refusal_response};
@@ -91,7 +91,7 @@ impl ClusapiService {
     async fn serve_connection(&self, mut connection: impl AsyncRead + AsyncWrite + Unpin, principal: &Principal) {
         let frames = if principal.require_write_access().is_ok() { rpc::FRAMES } else { READER_FRAMES };
         loop {
-            let read = cluster_node::net::frames::read::<Request>(&mut connection, frames);
+            let read = wolfden_node::net::frames::read::<Request>(&mut connection, frames);
             let request = match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await.ok() {
                 Some(Ok(Ok(Some(request)))) => request,
                 Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,

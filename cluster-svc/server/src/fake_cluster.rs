@@ -1,31 +1,31 @@
-//! The API of a cluster without nodes, for tests: the state of [`cluster_fixture`] as a backend, a resource library
+//! The API of a cluster without nodes, for tests: the state of [`wolfden_cluster_fixture`] as a backend, a resource library
 //! that always succeeds, and a server on a free loopback port.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use cluster_api::call::MonitorKey;
-use cluster_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
-};
-use cluster_api::codes::win32;
-use cluster_api::registry::{Batch, Value};
-use cluster_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError};
-use cluster_engine::state::{ClusterState, Command, CommandOutput, Update};
-use cluster_fixture::{DISK, Fixture, NOON, SHARE};
-use cluster_node::NodeStoppedError;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::resource_encryption::ResourceCipher;
-use cluster_view::history::{NodeRecords, RecordCursor};
-use cluster_view::{LocalStatus, NodeInfo, NodeProcesses};
 use reqwest::Method;
 use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_STORAGE, CLUS_RESCLASS_UNKNOWN};
 use resapi_sys_mock::property_list::{self, Description, Format};
 use resmon::protocol::{ControlReply, DESCRIBE_PRIVATE_PROPERTIES};
 use serde_json::Value as Json;
 use tokio::sync::{broadcast, watch};
+use wolfden_api::call::MonitorKey;
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
+};
+use wolfden_api::codes::win32;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError};
+use wolfden_cluster_fixture::{DISK, Fixture, NOON, SHARE};
+use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
+use wolfden_node::NodeStoppedError;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::resource_encryption::ResourceCipher;
+use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 
 use crate::requests::backend::{Backend, BoxFuture, NodeSnapshot, NumberedNotice};
 use crate::rest::{Authenticator, read_only_token_check, router_for};
@@ -303,7 +303,7 @@ impl Backend for FakeBackend {
                         batch.delete_value(&property.name)
                     } else {
                         let (kind, data) = property.value().expect("a valid value").to_registry();
-                        batch.set_value(&property.name, Value { kind: cluster_api::registry::ValueType(kind), data })
+                        batch.set_value(&property.name, Value { kind: wolfden_api::registry::ValueType(kind), data })
                     };
                 }
                 self.apply(Operation::Registry { batch }).map(|_| (win32::ERROR_RESOURCE_PROPERTIES_STORED, Vec::new()))

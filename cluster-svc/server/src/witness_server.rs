@@ -1,4 +1,4 @@
-//! A server for the part of the Azure Blob protocol that a Cloud Witness uses ([`cluster_node::blob`]): containers, block blobs
+//! A server for the part of the Azure Blob protocol that a Cloud Witness uses ([`wolfden_node::blob`]): containers, block blobs
 //! with `If-Match` and `If-None-Match: *`, and leases without end that are broken at once. Anything else is refused.
 //!
 //! One key serves every account name. A blob is one file, `blobs/<account>/<container>/<blob>`, with its ETag and lease in
@@ -15,11 +15,11 @@ use axum::extract::{Request, State};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use cluster_node::blob::shared_key::{AccountKey, RequestHead};
-use cluster_node::blob::{ERROR_CODE_HEADER, LEASE_ID_HEADER, MAX_BLOB_BYTES, is_account_name};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use wolfden_node::blob::shared_key::{AccountKey, RequestHead};
+use wolfden_node::blob::{ERROR_CODE_HEADER, LEASE_ID_HEADER, MAX_BLOB_BYTES, is_account_name};
 use wolfden_os::atomic_files::{self, LockedFile};
 use wolfden_os::private_files;
 

@@ -5,6 +5,6 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    cluster_server::rest::embed_dashboard(include!(concat!(env!("OUT_DIR"), "/page.rs")));
-    cluster_cli::main(std::env::args_os().skip(1))
+    wolfden_server::rest::embed_dashboard(include!(concat!(env!("OUT_DIR"), "/page.rs")));
+    wolfden_cli::main(std::env::args_os().skip(1))
 }

@@ -4,28 +4,28 @@
 
 use std::path::PathBuf;
 
-use cluster_api::call::{Cause, Decline, MonitorKey, Shortage, Status};
-use cluster_api::object::Object;
-use cluster_api::{
+use serde::{Deserialize, Deserializer};
+use serde_reflection::{ContainerFormat, Registry, Samples, Tracer, TracerConfig};
+use wolfden_api::call::{Cause, Decline, MonitorKey, Shortage, Status};
+use wolfden_api::object::Object;
+use wolfden_api::{
     DrainMode, Failback, GroupRef, Level, NetworkRef, NodeRef, Operation, ProviderChange, Refusal, ResourceRef,
     TypeRef, Witness,
 };
-use cluster_engine::quorum::Model;
-use cluster_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, VoterId, Write};
-use cluster_engine::state::{
+use wolfden_engine::quorum::Model;
+use wolfden_engine::replica::{EntryBody, MessageKind, StoredState, VoterChange, VoterId, Write};
+use wolfden_engine::state::{
     ClusterState, Command, CommandOutput, DrainStatus, Group, ImportOutcome, LogBatch, MoveKind, Node, NodeCommand,
     NodeState, Quorum, Resource, ResourceState, ResourceType, ShutdownState,
 };
-use cluster_engine::{
+use wolfden_engine::{
     ArbitrationStep, Change, Component, DeviceRecord, Notice, PeerBody, PeerMessage, ProcessState, Reach, Subject,
 };
-use cluster_node::format;
-use cluster_node::net::start_request::{StartMode, StartOutcome};
-use cluster_node::net::wire::{Frame, HandshakeRequest, HandshakeResponse};
-use cluster_node::store::StoreFile;
-use cluster_node::store::identity::Identity;
-use serde::{Deserialize, Deserializer};
-use serde_reflection::{ContainerFormat, Registry, Samples, Tracer, TracerConfig};
+use wolfden_node::format;
+use wolfden_node::net::start_request::{StartMode, StartOutcome};
+use wolfden_node::net::wire::{Frame, HandshakeRequest, HandshakeResponse};
+use wolfden_node::store::StoreFile;
+use wolfden_node::store::identity::Identity;
 
 /// Traces the serde formats of these types. Nested enums must be listed too, so that every variant is traced.
 macro_rules! traced {
@@ -52,8 +52,8 @@ fn current_formats() -> Vec<String> {
         Cause,
         Status,
         ImportOutcome,
-        cluster_api::rpc::Kind,
-        cluster_engine::state::ImportItem,
+        wolfden_api::rpc::Kind,
+        wolfden_engine::state::ImportItem,
         VoterChange,
         Model,
         Witness,
@@ -73,9 +73,9 @@ fn current_formats() -> Vec<String> {
         ResourceRef,
         NetworkRef,
         TypeRef,
-        cluster_api::registry::Command,
+        wolfden_api::registry::Command,
         Operation,
-        cluster_engine::state::JoinClaim,
+        wolfden_engine::state::JoinClaim,
         NodeCommand,
         Command,
         PeerBody,

@@ -5,21 +5,21 @@
 
 use std::time::Duration;
 
-use cluster_api::{Guid, Time};
-use cluster_node::clock::Clock;
-use cluster_node::security::certificate_authority::VALIDITY;
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::join_token::JoinToken;
-use cluster_node::security::resource_encryption::ResourceCipher;
-use cluster_node::security::tls::{Connection, Tls};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use wolfden_api::{Guid, Time};
+use wolfden_node::clock::Clock;
+use wolfden_node::security::certificate_authority::VALIDITY;
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::join_token::JoinToken;
+use wolfden_node::security::resource_encryption::ResourceCipher;
+use wolfden_node::security::tls::{Connection, Tls};
 
 use crate::quorum::harness::Harness;
 use crate::support::runtime;
 
-const WIRE_VERSION: u8 = cluster_node::format::VERSION as u8;
+const WIRE_VERSION: u8 = wolfden_node::format::VERSION as u8;
 const CALLER: u8 = 0;
 const LISTENER: u8 = 1;
 /// `HandshakeRequest::Start`, for any node, in the normal mode.

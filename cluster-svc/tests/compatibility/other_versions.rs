@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cluster_node::format;
+use wolfden_node::format;
 
 use crate::quorum::harness::Harness;
 

@@ -8,14 +8,14 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_node::lifecycle::process_files;
-use cluster_node::net::lab_endpoints::{CUT_PATH, STORAGE_PATH};
-use cluster_node::security::api_token::Token;
-use cluster_server::startup::ReadyLine;
 use reqwest::Method;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
-use test_wait::wait_for_async;
+use wolfden_node::lifecycle::process_files;
+use wolfden_node::net::lab_endpoints::{CUT_PATH, STORAGE_PATH};
+use wolfden_node::security::api_token::Token;
+use wolfden_server::startup::ReadyLine;
+use wolfden_test_wait::wait_for_async;
 
 use crate::support::rest_api::RestApi;
 

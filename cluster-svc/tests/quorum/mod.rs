@@ -6,11 +6,11 @@ mod backups;
 pub(crate) mod harness;
 mod unauthenticated_peers;
 
-use cluster_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
 use harness::{DETECTION_TIME, Harness, TIMEOUT};
 use reqwest::Method;
 use serde_json::json;
-use test_wait::holds_within_async;
+use wolfden_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
+use wolfden_test_wait::holds_within_async;
 
 use crate::support::runtime;
 

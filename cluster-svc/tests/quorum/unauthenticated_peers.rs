@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use cluster_engine::state::JoinClaim;
-use cluster_node::net::join::{self, JoinError, JoinRequest};
-use cluster_node::security::cluster_secret::Secret;
-use test_wait::holds_within_async;
+use wolfden_engine::state::JoinClaim;
+use wolfden_node::net::join::{self, JoinError, JoinRequest};
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_test_wait::holds_within_async;
 
 use crate::quorum::harness::Harness;
 use crate::support::runtime;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use cluster_client::rest::{Client, NoResponse};
-use cluster_node::security::api_token::Token;
 use reqwest::Method;
 use serde_json::Value;
-use test_wait::holds_within_async;
+use wolfden_client::rest::{Client, NoResponse};
+use wolfden_node::security::api_token::Token;
+use wolfden_test_wait::holds_within_async;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 

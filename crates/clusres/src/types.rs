@@ -125,14 +125,14 @@ built_in!(
 /// Whether this `DllName` means types that are built into the monitor, and no library file.
 #[must_use]
 pub fn is_built_in_dll(dll_name: &str) -> bool {
-    [DLL_NAME, SECOND_DLL_NAME, SIMULATED_DLL_NAME].iter().any(|name| cluster_api::names::same(name, dll_name))
+    [DLL_NAME, SECOND_DLL_NAME, SIMULATED_DLL_NAME].iter().any(|name| wolfden_api::names::same(name, dll_name))
 }
 
 /// Whether these names identify the type that a monitor under Wine also provides, for Windows services (see
 /// [`is_windows_service`](crate::is_windows_service)).
 #[must_use]
 pub fn is_generic_service(type_name: &str, dll_name: &str) -> bool {
-    cluster_api::names::same(GenericService::NAME, type_name) && cluster_api::names::same(DLL_NAME, dll_name)
+    wolfden_api::names::same(GenericService::NAME, type_name) && wolfden_api::names::same(DLL_NAME, dll_name)
 }
 
 const fn simulated_type_info(index: usize) -> TypeInfo {
@@ -169,6 +169,6 @@ fn check_syntax<T: resapi::ResourceType>(name: &str, value: &resapi::Value) -> r
     } else {
         &[]
     };
-    let checked = texts.iter().try_for_each(|text| cluster_api::built_in_values::check(T::NAME, name, text));
+    let checked = texts.iter().try_for_each(|text| wolfden_api::built_in_values::check(T::NAME, name, text));
     checked.map_err(|reason| resapi::Error::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
 }

@@ -10,7 +10,7 @@ use common::{TestCluster, assert_logged, eventually, id_of, list, log_text, numb
 use resapi::Value;
 use resapi::codes::{control, win32};
 use resapi::testing::{Outcome, Resource};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 /// An address that every computer has. On Linux all of 127.0.0.0/8 works; the tests need only one.
 const ADDRESS: &str = "127.0.0.1";

@@ -11,7 +11,7 @@ use std::time::Duration;
 use clusres::{FileServer, FileShare, IpAddress, NetworkName};
 use common::{TestCluster, assert_logged, eventually, id_of, kill_group, log_text, number, text};
 use resapi::testing::{Outcome, Resource};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 /// A group: an address, a name, a file server, and a share that lies on a disk.
 struct FileServerRole {

@@ -143,7 +143,7 @@ fn application_gets_its_environment_and_working_directory() {
     assert_logged(&app, &[&format!("hello hello, {}, nobody", folder.display())]);
 }
 
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn use_network_name_sets_variables_and_host_name() {
     let cluster = TestCluster::new();

@@ -49,7 +49,7 @@ fn entry_points_are_called_in_order_with_properties_in_the_environment() {
 }
 
 /// A process that the shell puts into the background, a daemon, and one with an empty environment: Online starts them.
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn background_processes_end_with_offline_or_terminate() {
     let cluster = TestCluster::new();

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 
 use common::{GUARD, TestCluster, eventually, is_group_alive, kill, kill_group, read_pid};
 use rustix::process::Pid;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 /// The exit codes of a guard, which are those of a shell.
 const EXIT_USAGE: i32 = 64;

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use cluster_api::codes::win32;
-use cluster_api::failure_event::FailureEvent;
 use resapi_sys_mock::abi::{
     CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, CLUSRESDLL_STATUS_OFFLINE_BUSY,
     CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED,
 };
+use wolfden_api::codes::win32;
+use wolfden_api::failure_event::FailureEvent;
 
 /// The flags with which Offline is declined.
 pub(crate) const DECLINE_FLAGS: u32 = CLUSRESDLL_STATUS_OFFLINE_BUSY | CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED;

@@ -28,8 +28,6 @@ pub mod testing;
 mod worker;
 
 pub use arbitration::{Clock, Device};
-pub use cluster_api::codes;
-pub use cluster_api::device::Initiator;
 pub use context::{Context, FailureNotice, Log};
 pub use error::{Decline, Error, ErrorCode, Result, ResultExt};
 pub use ffi::QuorumLost;
@@ -42,6 +40,8 @@ pub use registry::RegistryKey;
 pub use resapi_derive::{Properties, PropertyValue};
 pub use resapi_sys_mock::property_list::{self, Value};
 pub use resource_type::{ANY_TYPE, Control, Required, ResourceClass, ResourceType};
+pub use wolfden_api::codes;
+pub use wolfden_api::device::Initiator;
 pub use worker::{Request, Worker};
 
 #[doc(hidden)]

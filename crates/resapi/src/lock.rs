@@ -1,6 +1,6 @@
 //! What a running resource can tell a monitor of version 2: locked mode and embedded failure (reference 01.4).
 
-use cluster_api::codes::win32::ERROR_SUCCESS;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use crate::{Context, Error, Result};
 

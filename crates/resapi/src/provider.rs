@@ -7,15 +7,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use cluster_api::codes::control::{
+use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
+use resapi_sys_mock::{property_list, wide};
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
     CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
 };
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_NOT_READY,
 };
-use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
-use resapi_sys_mock::{property_list, wide};
 
 use crate::{Context, Error, RegistryKey, ResourceClass, Result, Value, Worker};
 
@@ -183,7 +183,7 @@ impl Provider {
             Ok(output) => Ok(output),
             Err(ERROR_INVALID_FUNCTION) => Ok(Vec::new()),
             Err(status) => {
-                let code = cluster_api::codes::control::name(code).unwrap_or("a control code");
+                let code = wolfden_api::codes::control::name(code).unwrap_or("a control code");
                 Err(Error::from_code(status, &format!("'{}' has refused {code}", self.name())))
             }
         }

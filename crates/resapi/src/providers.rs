@@ -34,7 +34,7 @@ fn parse(expression: &str) -> Vec<String> {
 /// Whether any reference matches the resource with this id or name.
 #[must_use]
 pub fn contains(references: &[String], id: &str, name: &str) -> bool {
-    references.iter().any(|reference| is_same_id(reference, id) || cluster_api::names::same(reference, name))
+    references.iter().any(|reference| is_same_id(reference, id) || wolfden_api::names::same(reference, name))
 }
 
 /// Ids are written with or without braces and hyphens.

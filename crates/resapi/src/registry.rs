@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_DATA, ERROR_NO_MORE_ITEMS};
 use resapi_sys_mock::abi::KEY_ALL_ACCESS;
 use resapi_sys_mock::host;
 use resapi_sys_mock::property_list::Value;
+use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_DATA, ERROR_NO_MORE_ITEMS};
 
 use crate::ffi::host::HostClient;
 use crate::{Error, Result};

@@ -135,7 +135,7 @@ pub trait ResourceType: Sized + Send + Sync + 'static {
 
 fn not_quorum_capable() -> Error {
     Error::new(
-        cluster_api::codes::win32::ERROR_NOT_QUORUM_CAPABLE,
+        wolfden_api::codes::win32::ERROR_NOT_QUORUM_CAPABLE,
         "this type cannot be the quorum resource: choose a disk or a file share witness",
     )
 }

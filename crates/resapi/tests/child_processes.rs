@@ -6,8 +6,8 @@ use resapi::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_
 use resapi::process::{Exit, Signal};
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Process, Program, Properties, ResourceType, Result, Value, Worker};
-use test_requirements::requires;
-use test_wait::wait_for;
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::wait_for;
 
 /// Runs the script Setup to its end, and then Server.
 struct Shell;

@@ -7,7 +7,7 @@ use resapi::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES;
 use resapi::codes::win32::ERROR_RESOURCE_PROPERTIES_STORED;
 use resapi::testing::{self, Outcome, Resource, WAIT};
 use resapi::{Context, Control, Guard, Properties, ResourceType, Result, Value, Worker, property_list};
-use test_wait::holds_within;
+use wolfden_test_wait::holds_within;
 
 const IS_RUNNING: u32 = 0x0120_0001;
 const PANIC: u32 = 0x0120_0005;

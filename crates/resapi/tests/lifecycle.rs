@@ -10,7 +10,7 @@ use resapi::codes::win32::{
 };
 use resapi::testing::{self, Outcome, WAIT};
 use resapi::{Context, Error, FailureNotice, Properties, QuorumLost, ResourceType, Result, Value, Worker};
-use test_wait::holds_within;
+use wolfden_test_wait::holds_within;
 
 /// The recorded calls of all resources, in order: resource name and entry.
 static CALL_LOG: Mutex<Vec<(String, String)>> = Mutex::new(Vec::new());

@@ -40,7 +40,7 @@ mod tests {
             manifest["patch"]["crates-io"]["protobuf-build"]["path"].as_str().expect("a path"),
             "crates/resapi",
             "crates/wolfden-testing",
-            "crates/cluster-engine",
+            "crates/wolfden-engine",
             "crates/clusres/generic-service",
             "resapi-sys-mock/clusapi",
         ] {

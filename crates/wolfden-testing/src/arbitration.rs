@@ -12,13 +12,13 @@
 
 use std::sync::Arc;
 
-use cluster_sim::arbitration::{self as simulator, Loader};
-pub use cluster_sim::arbitration::{
+use resapi::ResourceType;
+use resmon::SimulationExport;
+use wolfden_sim::arbitration::{self as simulator, Loader};
+pub use wolfden_sim::arbitration::{
     Action, Attempt, Calibration, CallFault, Calls, Consequence, Coverage, DeviceCall, Entry, Error, Finding,
     Invariant, Limits, LogLine, Options, Outcome, Schedule, Step, Takeover, TestReport, Violation,
 };
-use resapi::ResourceType;
-use resmon::SimulationExport;
 
 use crate::library::{Library, Source};
 
@@ -59,7 +59,7 @@ impl std::ops::Deref for Algorithm {
 /// Finds the type of a `witness` line among the libraries of the test, whatever file the line names.
 pub(crate) fn loader(libraries: Vec<Library>) -> Loader {
     Arc::new(move |type_name: &str, _file: Option<&str>| {
-        let library = libraries.iter().find(|library| cluster_api::names::same(library.type_name(), type_name));
+        let library = libraries.iter().find(|library| wolfden_api::names::same(library.type_name(), type_name));
         load(library.ok_or_else(|| Error::Library(format!("no library was given for the type '{type_name}'")))?)
     })
 }

@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES;
-use cluster_api::codes::win32::{ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS};
-use cluster_api::object::Object;
-use cluster_api::{Guid, Millis, NodeId, Operation, RequestError};
-use cluster_engine::NetworkLayout;
-use cluster_engine::state::{ClusterState, properties};
-use cluster_sim::World;
-use cluster_sim::scenario::log_entry::{Entry, EntryKind, NoticeEntry};
-use cluster_sim::scenario::script::{Action, Moment, Setup, StepKind};
-use cluster_sim::scenario::{Runner, SimRunner, parse_line, run_script, script::Script, script::Step};
 use resapi::{ResourceType, Value};
 use resapi_sys_mock::property_list;
 use resmon::local_registry::{self, LocalRegistry};
 use resmon::protocol::RequestId;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES;
+use wolfden_api::codes::win32::{ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS};
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Millis, NodeId, Operation, RequestError};
+use wolfden_engine::NetworkLayout;
+use wolfden_engine::state::{ClusterState, properties};
+use wolfden_sim::World;
+use wolfden_sim::scenario::log_entry::{Entry, EntryKind, NoticeEntry};
+use wolfden_sim::scenario::script::{Action, Moment, Setup, StepKind};
+use wolfden_sim::scenario::{Runner, SimRunner, parse_line, run_script, script::Script, script::Step};
 
 use crate::error::{StepError, format_win32_code};
 use crate::library::Library;
@@ -66,7 +66,7 @@ impl Cluster {
             profile: properties::Profile::default(),
         };
         let values = HEARTBEAT_PROPERTIES
-            .map(|(name, value)| (name.to_owned(), Some(cluster_api::registry::Value::dword(value))))
+            .map(|(name, value)| (name.to_owned(), Some(wolfden_api::registry::Value::dword(value))))
             .to_vec();
         let set_heartbeat = Operation::SetProperties { object: Object::Cluster, values };
         let formed =
@@ -180,7 +180,7 @@ impl Cluster {
         let is_common = properties::find(object.kind(), name).is_some();
         if is_common || self.hosted_id(resource).is_none() {
             let (kind, data) = value.to_registry();
-            let value = cluster_api::registry::Value { kind: cluster_api::registry::ValueType(kind), data };
+            let value = wolfden_api::registry::Value { kind: wolfden_api::registry::ValueType(kind), data };
             let values = vec![(name.to_owned(), Some(value))];
             let set = match is_common {
                 true => Operation::SetProperties { object, values },

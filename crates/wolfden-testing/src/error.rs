@@ -1,8 +1,8 @@
 //! Why a step of a test fails. A [`Cluster`](crate::Cluster) panics with it, and a scenario reports it.
 
-use cluster_api::RequestError;
-use cluster_api::codes::win32;
-use cluster_sim::scenario::SimError;
+use wolfden_api::RequestError;
+use wolfden_api::codes::win32;
+use wolfden_sim::scenario::SimError;
 
 use crate::WITHIN;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::{Guid, NodeId};
+use wolfden_api::{Guid, NodeId};
 
 use crate::Fault;
 

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use cluster_api::call::TypeSpec;
 use resapi::ResourceType;
 use resmon::virtual_monitor;
 use serde::{Deserialize, Serialize};
+use wolfden_api::call::TypeSpec;
 
 use crate::monitor_process::{self, entry};
 

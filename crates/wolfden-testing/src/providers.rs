@@ -8,13 +8,13 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use cluster_api::object::Object;
-use cluster_api::{Guid, NodeId, Witness, names};
-use cluster_engine::state::ClusterState;
-use cluster_sim::World;
-use cluster_sim::quorum_device::Device;
 use resapi::testing::mock_cluster::MockProvider;
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, NodeId, Witness, names};
+use wolfden_engine::state::ClusterState;
 use wolfden_os::node_paths::{self, NodePaths};
+use wolfden_sim::World;
+use wolfden_sim::quorum_device::Device;
 
 pub(crate) const DISK_TYPE: &str = "Physical Disk";
 pub(crate) const ADDRESS_TYPE: &str = "IP Address";

@@ -14,14 +14,14 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
-use cluster_api::call::{EntryPoint, MonitorKey, OpenSpec, Status};
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO};
-use cluster_api::{Guid, NodeId, Time, names};
-use cluster_sim::World;
-use cluster_sim::world::external_host::{ExternalHost, HostedCall};
 use resmon::protocol::{LogComponent, RequestId, ToMonitor};
+use wolfden_api::call::{EntryPoint, MonitorKey, OpenSpec, Status};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO};
+use wolfden_api::{Guid, NodeId, Time, names};
 use wolfden_os::node_paths::NodePaths;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_sim::World;
+use wolfden_sim::world::external_host::{ExternalHost, HostedCall};
 
 use crate::Fault;
 use crate::error::StepError;

@@ -3,14 +3,14 @@
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::{Guid, Millis, Operation, Witness};
-use cluster_engine::quorum::HYBRID_SIZE;
-use cluster_sim::arbitration::DEFAULT_TIME_MAX_MS;
-use cluster_sim::quorum_device::Device;
-use cluster_sim::scenario::script::{Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode};
-use cluster_sim::scenario::{Runner, parse_line};
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::{Guid, Millis, Operation, Witness};
+use wolfden_engine::quorum::HYBRID_SIZE;
+use wolfden_sim::arbitration::DEFAULT_TIME_MAX_MS;
+use wolfden_sim::quorum_device::Device;
+use wolfden_sim::scenario::script::{Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode};
+use wolfden_sim::scenario::{Runner, parse_line};
 
 use crate::Cluster;
 use crate::error::StepError;
@@ -91,7 +91,7 @@ impl Cluster {
         };
         let loader = crate::arbitration::loader(self.host.borrow().libraries.clone());
         if let Err(error) = witness.load(&loader) {
-            self.fail(cluster_sim::scenario::SimError::from(error));
+            self.fail(wolfden_sim::scenario::SimError::from(error));
         }
         if let Err(error) = LibraryRunner(self).setup(&Setup::CustomWitness(witness)) {
             self.fail(error);
@@ -141,7 +141,7 @@ impl Cluster {
         if !providers::is_provider_type(type_name) || self.host.borrow().library(type_name).is_some() {
             return Ok(false);
         }
-        if !self.cluster_state().types.contains_key(&cluster_api::names::fold(type_name)) {
+        if !self.cluster_state().types.contains_key(&wolfden_api::names::fold(type_name)) {
             self.create_type(type_name, "clusres.dll")?;
         }
         Ok(true)
@@ -149,7 +149,7 @@ impl Cluster {
 
     /// Gives a new resource that the simulator plays what it needs: an address has its `Address`.
     pub(crate) fn configure_provider(&mut self, name: &str, type_name: &str) -> Result<(), StepError> {
-        if !cluster_api::names::same(type_name, ADDRESS_TYPE) {
+        if !wolfden_api::names::same(type_name, ADDRESS_TYPE) {
             return Ok(());
         }
         let object = Object::Resource(self.resource_id(name));

@@ -18,16 +18,16 @@
 
 use std::time::Duration;
 
-use cluster_api::{Millis, NodeId, Refusal, RequestError};
-use cluster_sim::fault::{self, Behaviour, EntryPointFault};
-use cluster_sim::scenario::log_entry::Entry;
-use cluster_sim::scenario::script::{AdminCommand, AdminRequest, Condition, Moment, Setup};
-use cluster_sim::scenario::{self, Runner, SimError, SimRunner};
-use cluster_view::admin_command::assignments;
-use cluster_view::admin_command::verbs::{Assign, ObjectChange};
 use resapi::Value;
+use wolfden_api::{Millis, NodeId, Refusal, RequestError};
+use wolfden_sim::fault::{self, Behaviour, EntryPointFault};
+use wolfden_sim::scenario::log_entry::Entry;
+use wolfden_sim::scenario::script::{AdminCommand, AdminRequest, Condition, Moment, Setup};
+use wolfden_sim::scenario::{self, Runner, SimError, SimRunner};
+use wolfden_view::admin_command::assignments;
+use wolfden_view::admin_command::verbs::{Assign, ObjectChange};
 
-pub use cluster_sim::scenario::{Failure, Report, Verdict};
+pub use wolfden_sim::scenario::{Failure, Report, Verdict};
 
 use crate::error::StepError;
 pub use crate::library::{Library, LoadError};

@@ -7,11 +7,11 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use cluster_api::{Millis, Operation};
-use cluster_sim::arbitration::{self, CallFault};
-use cluster_sim::rng::Rng;
-use cluster_sim::scenario::script::{Action, Condition, Moment, StepKind};
-use cluster_sim::scenario::{Runner, SimError, parse_line};
+use wolfden_api::{Millis, Operation};
+use wolfden_sim::arbitration::{self, CallFault};
+use wolfden_sim::rng::Rng;
+use wolfden_sim::scenario::script::{Action, Condition, Moment, StepKind};
+use wolfden_sim::scenario::{Runner, SimError, parse_line};
 
 use crate::error::StepError;
 use crate::scenario::LibraryRunner;
@@ -262,7 +262,7 @@ impl Storm<'_> {
         Ok(())
     }
 
-    fn nodes(&self, is_wanted: impl Fn(&cluster_sim::machine::Machine) -> bool) -> Vec<String> {
+    fn nodes(&self, is_wanted: impl Fn(&wolfden_sim::machine::Machine) -> bool) -> Vec<String> {
         let machines = self.cluster.runner.world_ref().into_iter().flat_map(|world| world.machines.values());
         machines.filter(|machine| is_wanted(machine)).map(|machine| machine.name.clone()).collect()
     }

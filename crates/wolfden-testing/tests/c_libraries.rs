@@ -25,6 +25,6 @@ pub(crate) fn mailbox_library() -> &'static Path {
 
 fn compile(name: &str, source: &str) -> PathBuf {
     let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}-testing.so"));
-    c_fixtures::compile_library(source, &library, &[]);
+    wolfden_c_fixtures::compile_library(source, &library, &[]);
     library
 }

@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::time::Duration;
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO;
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resapi::{Context, Properties, ResourceType, Result, Worker};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 use wolfden_testing::Cluster;
 
 use crate::c_libraries::misbehave_library;

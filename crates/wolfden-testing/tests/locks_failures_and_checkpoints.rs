@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS;
+use wolfden_api::codes::win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS;
 use wolfden_testing::Cluster;
 
 use crate::RESOURCE_FAILED;

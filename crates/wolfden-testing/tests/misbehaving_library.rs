@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use wolfden_testing::Cluster;
 
 use crate::c_libraries::misbehave_library;

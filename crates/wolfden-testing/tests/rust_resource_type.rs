@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER};
 use resapi::testing::Outcome;
 use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
 use tempfile::TempDir;
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_PARAMETER};
 use wolfden_testing::{Cluster, EntryPoint, Fault};
 
 /// Takes `Seconds` to come online, with a checkpoint every second if `ReportsProgress`. A file that all nodes see exists while it

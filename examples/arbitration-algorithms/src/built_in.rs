@@ -1,14 +1,14 @@
 //! The Physical Disk and the File Share Witness of Wolfden: the state machine that those types and the simulator run
-//! ([`cluster_api::reservation`]), here with its record on the device.
+//! ([`wolfden_api::reservation`]), here with its record on the device.
 //!
 //! The twin of the disk overlooks the holder's counter of defences, and so takes a holder that stays the same for dead. That
 //! of the share is [`crate::tag_share`].
 
 use std::time::Duration;
 
-use cluster_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
 use resapi::codes::win32::{ERROR_INVALID_DATA, ERROR_RETRY};
 use resapi::{Context, Error, Properties, ResourceClass, Result};
+use wolfden_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
 
 use crate::{Algorithm, owned_by_another};
 

@@ -2,15 +2,15 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use cluster_api::Operation;
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Id, Kind, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_in, read_optional_string, read_string, write_out, write_string,
 };
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::Operation;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Id, Kind, Request, Response};
 
 use crate::connect;
 use crate::handles::{self, HandleTarget, OpenObject, insert};
@@ -141,7 +141,7 @@ exports! {
         let node_name = wide::read(node);
         let cluster_state = match connect::open_with_node(node_name.as_deref()) {
             Ok((session, Some(name))) => {
-                let is_up = session.nodes().iter().any(|node| cluster_api::names::same(&node.name, &name) && node.is_up);
+                let is_up = session.nodes().iter().any(|node| wolfden_api::names::same(&node.name, &name) && node.is_up);
                 if is_up { RUNNING } else { NOT_RUNNING }
             }
             // The name leads to no particular node, and the cluster responded.
@@ -214,7 +214,7 @@ exports! {
         check_non_null(kind)?;
         let object = handles::cluster(cluster)?;
         let Response::Objects(resources) = object.session.request(&Request::List(Kind::Resource))? else { return Err(RPC_S_CALL_FAILED) };
-        let is_core = |object: &&cluster_api::rpc::Object| object.flags & CLUS_FLAG_CORE != 0;
+        let is_core = |object: &&wolfden_api::rpc::Object| object.flags & CLUS_FLAG_CORE != 0;
         let name_resource = resources.iter().filter(is_core).find(|object| object.type_name.ends_with("Network Name"));
         let resource = name_resource.ok_or(ERROR_RESOURCE_NOT_FOUND)?;
         let is_distributed = resource.type_name.starts_with("Distributed");

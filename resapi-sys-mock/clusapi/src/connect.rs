@@ -1,9 +1,9 @@
-//! Opens a connection to a named cluster (reference 08.1). [`cluster_client::resolver`] defines the accepted names.
+//! Opens a connection to a named cluster (reference 08.1). [`wolfden_client::resolver`] defines the accepted names.
 
-use cluster_api::codes::win32::{EPT_S_NOT_REGISTERED, RPC_S_SERVER_UNAVAILABLE};
-use cluster_client::discovery::{is_standalone, local_endpoint, recorded_labs};
-use cluster_client::resolver::{self, Error};
-use cluster_client::session::Session;
+use wolfden_api::codes::win32::{EPT_S_NOT_REGISTERED, RPC_S_SERVER_UNAVAILABLE};
+use wolfden_client::discovery::{is_standalone, local_endpoint, recorded_labs};
+use wolfden_client::resolver::{self, Error};
+use wolfden_client::session::Session;
 
 /// Connects with the cluster of that name; `None` is the local one.
 ///

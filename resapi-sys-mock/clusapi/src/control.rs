@@ -5,12 +5,12 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, fit_output};
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Id, Kind, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_bytes, read_optional_string, read_string, write_bytes, write_out};
 use resapi_sys_mock::{exports, wide};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, fit_output};
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Id, Kind, Request, Response};
 
 use crate::handles::{self, OpenObject};
 use crate::thread_state;

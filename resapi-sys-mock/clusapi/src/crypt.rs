@@ -1,11 +1,11 @@
 //! Encryption on behalf of `libresutils`, which exports the public functions. The node encrypts, so clients never hold
 //! a key.
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{CryptAction, Kind, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_string, write_out};
 use resapi_sys_mock::export::{self, Code, memory};
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{CryptAction, Kind, Request, Response};
 
 use crate::handles;
 

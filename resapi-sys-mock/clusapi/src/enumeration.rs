@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Id, Kind, Object, Relation, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_optional_string, read_string, write_out, write_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Id, Kind, Object, Relation, Request, Response};
 
 use crate::handles::{self, HandleTarget, OpenObject, insert};
 
@@ -36,7 +36,7 @@ pub(crate) struct Enumeration {
     /// Each object with its `CLUSTER_*_ENUM_*` type bit.
     pub(crate) items: Vec<(u32, Object)>,
     /// Names of common and of read-only common properties to hand out with each object.
-    pub(crate) properties: cluster_client::queries::PropertySelection,
+    pub(crate) properties: wolfden_client::queries::PropertySelection,
 }
 
 /// The kinds of objects, in the order in which they are listed.

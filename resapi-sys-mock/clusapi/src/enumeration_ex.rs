@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Kind, Object, Relation, Request};
-use cluster_client::queries::PropertySelection;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_bytes, read_in, write_out};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Kind, Object, Relation, Request};
+use wolfden_client::queries::PropertySelection;
 
 use crate::enumeration::{
     EnumFamily, Enumeration, close, count, find, into_objects, list_cluster_objects, open, open_related,

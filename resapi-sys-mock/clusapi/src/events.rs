@@ -4,10 +4,10 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::{ERROR_CALL_NOT_IMPLEMENTED, ERROR_INVALID_HANDLE};
 use resapi_sys_mock::abi::{BOOL, HANDLE, LPCWSTR};
 use resapi_sys_mock::call_guard;
 use resapi_sys_mock::host::HostClient;
+use wolfden_api::codes::win32::{ERROR_CALL_NOT_IMPLEMENTED, ERROR_INVALID_HANDLE};
 
 use crate::thread_state::set_last_error;
 

@@ -1,13 +1,13 @@
 //! Groups: create, open, move, online, offline, owners.
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::Kind;
-use cluster_api::{ChangeOptions, Guid, Operation};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     read_array, read_bytes, read_in, read_optional_string, read_string, write_out, write_string,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{ChangeOptions, Guid, Operation};
 
 use crate::handles::{self, into_object};
 use crate::node::{cluster_of, open, open_ex};
@@ -166,7 +166,7 @@ fn set_preferred_owners(group: HANDLE, nodes: &[HANDLE], reason: String) -> Resu
 }
 
 fn online(group: HANDLE, node: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
-    cluster_api::flags::check_online_group(flags)?;
+    wolfden_api::flags::check_online_group(flags)?;
     let object = handles::object(group, Kind::Group)?;
     let node = handles::optional_node(node)?;
     let operation =
@@ -182,7 +182,7 @@ fn offline(group: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<()
 }
 
 fn move_to(group: HANDLE, node: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
-    cluster_api::flags::check_move_group(flags)?;
+    wolfden_api::flags::check_move_group(flags)?;
     let object = handles::object(group, Kind::Group)?;
     let node = handles::optional_node(node)?;
     let operation = Operation::MoveGroup {

@@ -1,12 +1,12 @@
 //! Group sets, dependencies between groups and sets, and affinity rules (reference 03.6). Groups start in the order
 //! that dependencies and sets require; affinity rules influence their placement.
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::Kind;
-use cluster_api::{Guid, Operation, ProviderChange, object::Object};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_in, read_optional_string, read_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Operation, ProviderChange, object::Object};
 
 use crate::handles::{self, OpenObject, into_object};
 use crate::node::{cluster_of, open};

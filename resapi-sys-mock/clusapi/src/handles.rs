@@ -6,13 +6,13 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
-use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_HANDLE};
-use cluster_api::rpc::{Id, Kind, Object, Request, Response};
-use cluster_api::{NodeId, NodeRef, Operation, object};
-use cluster_client::discovery;
-use cluster_client::session::Session;
 use resapi_sys_mock::abi::{CLUSAPI_CHANGE_ACCESS, HANDLE};
 use resapi_sys_mock::{call_guard, call_trace};
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_INVALID_HANDLE};
+use wolfden_api::rpc::{Id, Kind, Object, Request, Response};
+use wolfden_api::{NodeId, NodeRef, Operation, object};
+use wolfden_client::discovery;
+use wolfden_client::session::Session;
 
 use crate::connect;
 use crate::enumeration::Enumeration;
@@ -229,7 +229,7 @@ impl OpenObject {
 pub(crate) fn into_object(response: Response) -> Result<Object, u32> {
     match response {
         Response::Object(object) => Ok(*object),
-        _ => Err(cluster_api::codes::win32::RPC_S_CALL_FAILED),
+        _ => Err(wolfden_api::codes::win32::RPC_S_CALL_FAILED),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The cluster API as a native library (`libclusapi.so`): every function of `clusapi.dll`, with its name and C signature.
 //!
 //! A program opens a cluster, gets handles to its objects and makes requests through them. These are served by the
-//! Cluster service of a node, over the protocol of [`cluster_api::rpc`]. The library works in any program, and in a
+//! Cluster service of a node, over the protocol of [`wolfden_api::rpc`]. The library works in any program, and in a
 //! Resource Monitor, which binds it by [`WolfdenBindClusapi`]: then each call is checked by the call guard first, and
 //! the key that Open was given can be used.
 //!

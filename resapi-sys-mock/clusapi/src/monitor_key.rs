@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_FILE_NOT_FOUND};
-use cluster_api::rpc::RegValue;
 use resapi_sys_mock::abi::HANDLE;
 use resapi_sys_mock::call_guard;
 use resapi_sys_mock::host::{HostClient, Value};
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_FILE_NOT_FOUND};
+use wolfden_api::rpc::RegValue;
 
 use crate::registry::{KEY_CREATE_SUB_KEY, KEY_ENUMERATE_SUB_KEYS, KEY_QUERY_VALUE, KEY_SET_VALUE, effective_access};
 use crate::{handles, notify_port};

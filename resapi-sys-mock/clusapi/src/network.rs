@@ -1,13 +1,13 @@
 //! Networks and network interfaces: as recorded in the cluster registry.
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::Kind;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_optional_string, read_string, write_out, write_string, write_value,
 };
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::Kind;
 
 use crate::group::rename;
 use crate::handles;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::Kind;
-use cluster_api::{DrainMode, Failback, Operation};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_optional_string, read_string, write_out, write_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{DrainMode, Failback, Operation};
 
 use crate::cluster::grant_access;
 use crate::connect;
@@ -36,7 +36,7 @@ pub(crate) fn open_ex(cluster: HANDLE, kind: Kind, name: String, desired: u32) -
 /// A cluster handle for an object's cluster.
 pub(crate) fn cluster_of(handle: HANDLE, kind: Kind) -> Result<HANDLE, u32> {
     let object = handles::object(handle, kind)?;
-    let id = cluster_api::rpc::Id::cluster();
+    let id = wolfden_api::rpc::Id::cluster();
     let cluster = OpenObject { session: Arc::clone(&object.session), id, access: object.access };
     Ok(insert(HandleTarget::Cluster(Arc::new(cluster))))
 }

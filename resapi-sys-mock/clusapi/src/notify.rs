@@ -2,13 +2,13 @@
 //!
 //! On Linux the event handle of a port is a file descriptor that is readable while events wait: give it to poll().
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Filter, Id, Kind, Scope, Subscription, object_type};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_array, read_string, write_out, write_string, write_value,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Filter, Id, Kind, Scope, Subscription, object_type};
 
 use std::sync::Arc;
 

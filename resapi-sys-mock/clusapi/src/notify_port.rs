@@ -8,15 +8,15 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{
+use resapi_sys_mock::abi::{self, HANDLE, INFINITE};
+use wolfden_api::codes::win32::{
     ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_NOT_ENOUGH_MEMORY, RPC_S_CALL_FAILED, WAIT_TIMEOUT,
 };
-use cluster_api::rpc::{Event, Filter, MAX_WATCH_MS, NotificationBatch, Request, Response, Subscription, object_type};
-use resapi_sys_mock::abi::{self, HANDLE, INFINITE};
+use wolfden_api::rpc::{Event, Filter, MAX_WATCH_MS, NotificationBatch, Request, Response, Subscription, object_type};
 
 use crate::registry_batch::BatchPort;
 use crate::wait_handle::WaitHandle;
-use cluster_client::session::Session;
+use wolfden_client::session::Session;
 
 /// Delay before the watcher thread retries.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Kind, RegCommand, RegKey, RegValue, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_bytes, read_in, read_optional_string, read_string, write_out, write_string, write_value,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Kind, RegCommand, RegKey, RegValue, Request, Response};
 
 use crate::handles::{self, OpenKey, insert_key};
 use crate::monitor_key::MonitorKey;
-use cluster_client::session::Session;
+use wolfden_client::session::Session;
 
 // Access rights to a key.
 pub(crate) const KEY_QUERY_VALUE: u32 = 1;
@@ -410,7 +410,7 @@ mod tests {
 
     #[test]
     fn reads_length_of_self_relative_descriptor() {
-        let bytes = cluster_client::queries::default_security();
+        let bytes = wolfden_client::queries::default_security();
         // SAFETY: a whole descriptor, as this test is about to prove.
         assert_eq!(unsafe { read_security_descriptor(bytes.as_ptr()) }, Ok(bytes.clone()));
         let mut absolute = bytes;

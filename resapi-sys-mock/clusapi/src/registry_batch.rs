@@ -4,12 +4,12 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{KeyChange, RegCommand, RegValue, Request, Response};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_optional_string, read_string, write_out};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{KeyChange, RegCommand, RegValue, Request, Response};
 
 use crate::handles::{self, HandleTarget, OpenKey, insert};
 use crate::notify_port;

@@ -1,14 +1,14 @@
 //! Resources: create, open, online, offline, owners and dependencies.
 
-use cluster_api::built_in_values::netbios_name;
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::{Kind, Object, Relation, Request, Response};
-use cluster_api::{ChangeOptions, Guid, NodeRef, Operation, ResourceRef, TypeRef};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_bytes, read_optional_string, read_string, write_out, write_string,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::built_in_values::netbios_name;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::{Kind, Object, Relation, Request, Response};
+use wolfden_api::{ChangeOptions, Guid, NodeRef, Operation, ResourceRef, TypeRef};
 
 use crate::group::rename;
 use crate::handles::{self, OpenObject, into_object};
@@ -148,13 +148,13 @@ exports! {
 
     notes "FORCE_MOVE_TO_CSV is refused: the group of a shared volume holds only its disk"
     fn ChangeClusterResourceGroupEx(resource: HRESOURCE, group: HGROUP, flags: u64) -> Code {
-        cluster_api::flags::check_change_resource_group(flags)?;
+        wolfden_api::flags::check_change_resource_group(flags)?;
         change_group(resource, group, String::new())
     }
 
     notes "FORCE_MOVE_TO_CSV is refused: the group of a shared volume holds only its disk"
     fn ChangeClusterResourceGroupEx2(resource: HRESOURCE, group: HGROUP, flags: u64, reason: LPCWSTR) -> Code {
-        cluster_api::flags::check_change_resource_group(flags)?;
+        wolfden_api::flags::check_change_resource_group(flags)?;
         change_group(resource, group, read_optional_string(reason))
     }
 
@@ -233,7 +233,7 @@ exports! {
 
 fn create(group: HANDLE, name: String, type_name: String, flags: u32, reason: String) -> Result<HANDLE, u32> {
     let object = handles::object(group, Kind::Group)?;
-    cluster_api::flags::check_create_resource(flags)?;
+    wolfden_api::flags::check_create_resource(flags)?;
     let separate_monitor = flags & SEPARATE_MONITOR != 0;
     let (group, type_name) = (object.id.to_ref(), TypeRef::Name(type_name));
     let operation = Operation::CreateResource { id: Guid::NIL, group, name, type_name, separate_monitor };
@@ -252,7 +252,7 @@ fn execute_on_resource(
 }
 
 fn online(resource: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
-    cluster_api::flags::check_online_resource(flags)?;
+    wolfden_api::flags::check_online_resource(flags)?;
     execute_on_resource(
         resource,
         |resource| Operation::OnlineResource { resource, options: ChangeOptions::from_flags(flags, input) },
@@ -261,7 +261,7 @@ fn online(resource: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<
 }
 
 fn offline(resource: HANDLE, flags: u32, input: &[u8], reason: String) -> Result<(), u32> {
-    cluster_api::flags::check_offline_resource(flags)?;
+    wolfden_api::flags::check_offline_resource(flags)?;
     let force = flags & CLUSAPI_RESOURCE_OFFLINE_FORCE_WITH_TERMINATION != 0;
     execute_on_resource(
         resource,
@@ -319,7 +319,7 @@ fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
                 return Err(RPC_S_CALL_FAILED);
             };
             for provider in providers {
-                if cluster_api::names::same(&provider.type_name, "Network Name") {
+                if wolfden_api::names::same(&provider.type_name, "Network Name") {
                     return Ok(provider);
                 }
                 next.push(provider.id);

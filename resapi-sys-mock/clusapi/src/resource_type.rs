@@ -1,10 +1,10 @@
 //! Resource types, which have no handles: they are named with the cluster's handle.
 
-use cluster_api::codes::win32::*;
-use cluster_api::{Operation, TypeRef};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_optional_string, read_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::{Operation, TypeRef};
 
 use crate::handles;
 

@@ -55,7 +55,7 @@ pub(crate) fn enter_control(function: &'static str, code: u32) -> Result<(), u32
     if is_nested() {
         return Ok(());
     }
-    match cluster_api::codes::control::name(code) {
+    match wolfden_api::codes::control::name(code) {
         Some(name) => call_trace::note_argument(name),
         None => call_trace::note_argument(&format!("{code:#010x}")),
     }

@@ -3,11 +3,11 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::*;
-use cluster_api::rpc::Kind;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_string, write_out};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::rpc::Kind;
 
 use crate::handles;
 

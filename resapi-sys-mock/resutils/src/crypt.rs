@@ -6,12 +6,12 @@ use core::ffi::{c_char, c_void};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::export::pointers::{check_non_null, read_string};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 use crate::handles::{self, Cluster};
 use crate::imports::WolfdenCrypt;

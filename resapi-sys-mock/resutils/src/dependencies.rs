@@ -2,11 +2,11 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE};
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_in, read_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE};
+use wolfden_api::codes::win32::*;
 
 use crate::handles::{self, Cluster};
 use crate::run_callback;
@@ -61,7 +61,7 @@ pub(crate) fn find_provider_by_type(
     desired: u32,
 ) -> Result<HRESOURCE, u32> {
     find_provider(cluster, resource, recursive, desired, |candidate| {
-        type_of(candidate).is_ok_and(|candidate| cluster_api::names::same(&candidate, type_name))
+        type_of(candidate).is_ok_and(|candidate| wolfden_api::names::same(&candidate, type_name))
     })
 }
 

@@ -2,9 +2,9 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 use crate::imports::*;
 use crate::last_error;

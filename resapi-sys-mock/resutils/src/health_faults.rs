@@ -1,11 +1,11 @@
 //! Health faults of a cluster: kept in the cluster registry below `HealthFaults`, one key for each.
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::export::pointers::{check_non_null, read_in, read_optional_string, read_string, write_out};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 use crate::imports::{ClusterRegDeleteKey, GetClusterKey};
 use crate::last_error;

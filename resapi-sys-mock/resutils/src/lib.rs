@@ -80,7 +80,7 @@ fn set_last_error(code: u32) {
 pub(crate) fn last_error() -> u32 {
     // SAFETY: the function only reads a cell of this thread.
     let code = unsafe { imports::GetLastError() };
-    if code == 0 { cluster_api::codes::win32::ERROR_GEN_FAILURE } else { code }
+    if code == 0 { wolfden_api::codes::win32::ERROR_GEN_FAILURE } else { code }
 }
 
 /// All exported functions, with the reason for each that only returns a documented error.

@@ -2,17 +2,17 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::control::{
-    CLUSCTL_GROUP_GET_ID, CLUSCTL_GROUP_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_FLAGS, CLUSCTL_RESOURCE_GET_ID,
-    CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE,
-};
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{
     check_non_null, read_in, read_optional_string, read_string, write_out, write_string,
 };
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::control::{
+    CLUSCTL_GROUP_GET_ID, CLUSCTL_GROUP_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_FLAGS, CLUSCTL_RESOURCE_GET_ID,
+    CLUSCTL_RESOURCE_GET_NAME, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE,
+};
+use wolfden_api::codes::win32::*;
 
 use crate::dependencies::find_provider_by_type;
 use crate::handles::{self, Cluster, Resource};
@@ -99,7 +99,7 @@ fn for_each_resource(
 
 fn is_of_type(resource: HRESOURCE, type_name: &str) -> bool {
     let actual = handles::resource_control_string(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE);
-    actual.is_ok_and(|actual| cluster_api::names::same(&actual, type_name))
+    actual.is_ok_and(|actual| wolfden_api::names::same(&actual, type_name))
 }
 
 fn for_each_group(
@@ -253,7 +253,7 @@ exports! {
     fn ResUtilResourceTypesEqual(type_name: LPCWSTR, resource: HRESOURCE) -> Bool {
         let expected = read_string(type_name)?;
         let actual = handles::resource_control_string(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE)?;
-        Ok(cluster_api::names::same(&actual, &expected))
+        Ok(wolfden_api::names::same(&actual, &expected))
     }
 
     fn ResUtilIsResourceClassEqual(class: *mut CLUS_RESOURCE_CLASS_INFO, resource: HRESOURCE) -> Bool {

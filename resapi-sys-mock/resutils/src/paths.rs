@@ -4,13 +4,13 @@ use core::ffi::c_void;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 
-use cluster_api::codes::win32::*;
-use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::export::pointers::{check_non_null, read_string};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
+use wolfden_api::names::NETWORK_NAME_VARIABLES;
 
 use crate::imports::GetClusterResourceNetworkName;
 use crate::last_error;

@@ -5,13 +5,13 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_in, read_string, write_out};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 /// Header of an entry: syntax and length.
 const HEADER_BYTES: usize = 8;

@@ -5,7 +5,6 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::call_guard;
 use resapi_sys_mock::export::memory;
@@ -14,6 +13,7 @@ use resapi_sys_mock::exports;
 use resapi_sys_mock::property_list::{self, Value};
 use resapi_sys_mock::property_table::{Item, Store, Table, ValidatedProperty, parameter_block};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 use crate::registry_key::Key;
 

@@ -2,15 +2,15 @@
 
 use std::net::Ipv4Addr;
 
-use cluster_api::codes::control::{
-    CLUSCTL_NETWORK_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
-    CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO,
-};
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, write_out, write_string};
 use resapi_sys_mock::property_list::{self, Value, syntax};
 use resapi_sys_mock::{exports, wide};
+use wolfden_api::codes::control::{
+    CLUSCTL_NETWORK_GET_RO_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
+    CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO,
+};
+use wolfden_api::codes::win32::*;
 
 use crate::dependencies::{class_of, find_provider_by_type};
 use crate::handles::{self, Resource};

@@ -1,9 +1,9 @@
 //! A cluster registry key accessed through libclusapi: the store behind property tables, and value helpers.
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::{HKEY, KEY_ALL_ACCESS, KEY_READ};
 use resapi_sys_mock::property_table::{Store, StoredValue};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::*;
 
 use crate::imports::*;
 

@@ -1,11 +1,11 @@
 //! Values of a key of the cluster registry: reading with a default, writing with a copy for the caller (reference 08.4).
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::memory;
 use resapi_sys_mock::export::pointers::{check_non_null, read_bytes, read_string, write_out};
 use resapi_sys_mock::exports;
 use resapi_sys_mock::{call_trace, wide};
+use wolfden_api::codes::win32::*;
 
 use crate::paths::expand_variables;
 use crate::registry_key::Key;

@@ -3,11 +3,11 @@
 //! In the Windows build these functions drive the service control manager. Elsewhere they check their arguments and
 //! report that the service does not exist.
 
-use cluster_api::codes::win32::*;
-use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_string, write_out};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
+use wolfden_api::names::NETWORK_NAME_VARIABLES;
 
 #[cfg(not(windows))]
 use self::unsupported as manager;
@@ -126,8 +126,8 @@ exports! {
 /// Stub for platforms without a service control manager.
 #[cfg(not(windows))]
 mod unsupported {
-    use cluster_api::codes::win32::*;
     use resapi_sys_mock::abi::SC_HANDLE;
+    use wolfden_api::codes::win32::*;
 
     pub(super) const IS_AVAILABLE: bool = false;
     pub(super) const ALL_ACCESS: u32 = 0;

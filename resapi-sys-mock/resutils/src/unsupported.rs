@@ -1,9 +1,9 @@
 //! Cluster Shared Volumes. The backup functions only check their arguments and return the documented error.
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{check_non_null, read_string};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
 
 exports! {
     EXPORTS;

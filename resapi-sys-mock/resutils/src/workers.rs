@@ -10,11 +10,11 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::call_guard::WorkerToken;
 use resapi_sys_mock::export::pointers::{check_non_null, read_array, read_in, write_out};
 use resapi_sys_mock::exports;
+use wolfden_api::codes::win32::*;
 
 /// The first thread handle, chosen not to overlap libclusapi's handles.
 const FIRST_HANDLE: usize = 0x6000_0001;

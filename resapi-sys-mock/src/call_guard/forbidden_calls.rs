@@ -158,7 +158,7 @@ fn code_row(code: u32) -> Option<&'static (&'static str, Usage)> {
 }
 
 use Usage::{DoNotUse, SomeEntryPointsOk, WorkerThreadOnly};
-use cluster_api::codes::control;
+use wolfden_api::codes::control;
 
 /// The functions of the table.
 pub const FUNCTIONS: &[(&str, Usage)] = &[

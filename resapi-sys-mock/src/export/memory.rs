@@ -2,9 +2,9 @@
 //!
 //! It comes from the C library's allocator, which both libraries of a process share; on Windows from LocalAlloc itself.
 
-use cluster_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 use core::ffi::c_void;
 use core::ptr;
+use wolfden_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 
 use crate::abi::{LPWSTR, WCHAR};
 use crate::wide;

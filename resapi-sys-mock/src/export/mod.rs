@@ -12,9 +12,9 @@
 pub mod memory;
 pub mod pointers;
 
-use cluster_api::codes::win32::ERROR_INTERNAL_ERROR;
 use core::ffi::c_void;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use wolfden_api::codes::win32::ERROR_INTERNAL_ERROR;
 
 use crate::call_trace;
 

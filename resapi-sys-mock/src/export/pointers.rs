@@ -3,7 +3,7 @@
 //! NULL is always checked; the function used determines whether it is allowed. Everything is read and written
 //! unaligned, because callers point into packed buffers.
 
-use cluster_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_MORE_DATA};
+use wolfden_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_MORE_DATA};
 
 use crate::abi::{DWORD, LPCWSTR, LPWSTR};
 use crate::{call_trace, wide};

@@ -3,7 +3,7 @@
 //! A [`HostClient`] is made once, when the table arrives. Its methods convert text and buffers and turn a missing
 //! function into 120 (not implemented), so that a library works with a host that offers less.
 
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_GEN_FAILURE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_NOT_ENOUGH_MEMORY,
     ERROR_REVISION_MISMATCH, ERROR_SUCCESS,
 };

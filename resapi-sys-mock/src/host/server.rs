@@ -3,11 +3,11 @@
 //! This is the only entry point for calls from resource libraries: pointers are checked, text and buffers copied, and
 //! panics caught here. An implementation of [`Host`] sees only checked Rust values.
 
-use cluster_api::codes::win32::{
-    ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
-};
 use core::ffi::c_void;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use wolfden_api::codes::win32::{
+    ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
+};
 
 use super::{HOST_TABLE_VERSION, HostTable};
 use crate::abi::{
@@ -35,7 +35,7 @@ pub trait Host: Send + Sync + 'static {
     fn close_key(&self, key: usize) -> Result<(), u32>;
     /// Deletes `path` below `key`, unless it has subkeys.
     fn delete_key(&self, _key: usize, _path: &str) -> Result<(), u32> {
-        Err(cluster_api::codes::win32::ERROR_CALL_NOT_IMPLEMENTED)
+        Err(wolfden_api::codes::win32::ERROR_CALL_NOT_IMPLEMENTED)
     }
     /// `libclusapi` has opened a key of its own on the calling thread, or closed one.
     fn note_key(&self, _key: usize, _is_open: bool) {}
@@ -79,7 +79,7 @@ pub trait Host: Send + Sync + 'static {
     /// The output of a read-only control code, or of [`super::DESCRIBE_RESOURCE`], for the resource with this id; `""`
     /// is the one that `key` belongs to.
     fn query_cluster(&self, _key: usize, _resource: &str, _code: u32, _input: &[u8]) -> Result<Vec<u8>, u32> {
-        Err(cluster_api::codes::win32::ERROR_CALL_NOT_IMPLEMENTED)
+        Err(wolfden_api::codes::win32::ERROR_CALL_NOT_IMPLEMENTED)
     }
     /// The calling thread has entered this function of the cluster API.
     fn call_begins(&self, _function: &str) {}

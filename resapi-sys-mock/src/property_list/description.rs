@@ -6,7 +6,7 @@
 
 use std::ops::RangeInclusive;
 
-use cluster_api::names::same;
+use wolfden_api::names::same;
 
 use super::{Entry, Format, Property, Value, build_lists, parse};
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use cluster_api::codes::win32::ERROR_INVALID_DATA;
+use wolfden_api::codes::win32::ERROR_INVALID_DATA;
 
 use super::value::{Value, syntax};
 use crate::wide;
@@ -131,7 +131,7 @@ pub fn parse_values(bytes: &[u8]) -> Result<Vec<Entry<'_>>, ListError> {
 
 /// The property with a name, ignoring case.
 pub fn find<'l, 'a>(list: &'l [Property<'a>], name: &str) -> Option<&'l Property<'a>> {
-    list.iter().find(|property| cluster_api::names::same(&property.name, name))
+    list.iter().find(|property| wolfden_api::names::same(&property.name, name))
 }
 
 struct Cursor<'a> {

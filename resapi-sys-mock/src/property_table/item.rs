@@ -1,6 +1,6 @@
 //! Items of a table, copied out of C.
 
-use cluster_api::codes::win32::{ERROR_BAD_ARGUMENTS, ERROR_INVALID_DATA};
+use wolfden_api::codes::win32::{ERROR_BAD_ARGUMENTS, ERROR_INVALID_DATA};
 
 use crate::abi::{RESUTIL_PROPERTY_ITEM, WCHAR};
 use crate::abi::{
@@ -79,7 +79,7 @@ impl Table {
 
     /// Finds an item by name, ignoring case.
     pub fn find(&self, name: &str) -> Option<&Item> {
-        self.items.iter().find(|item| cluster_api::names::same(&item.name, name))
+        self.items.iter().find(|item| wolfden_api::names::same(&item.name, name))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Applies a table's rules to a key's values and to property lists that set them.
 
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_FILE_NOT_FOUND, ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
 };
 
@@ -74,7 +74,7 @@ impl Table {
 
     fn check(&self, property: &property_list::Property<'_>, allow_unknown: bool) -> Result<ValidatedProperty, u32> {
         let entry = property.first();
-        let position = self.items.iter().position(|item| cluster_api::names::same(&item.name, &property.name));
+        let position = self.items.iter().position(|item| wolfden_api::names::same(&item.name, &property.name));
         let Some(index) = position else {
             if !allow_unknown {
                 return Err(ERROR_INVALID_PARAMETER);

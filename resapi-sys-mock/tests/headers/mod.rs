@@ -15,7 +15,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 
 use rust_assertions::StaticAssertion;
 

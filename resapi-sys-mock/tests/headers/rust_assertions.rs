@@ -2,10 +2,10 @@
 
 use std::mem::{offset_of, size_of};
 
-use cluster_api::codes::{control, win32};
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::property_list::{Format, syntax};
 use windows_sys::Win32::System::Memory::{LMEM_FIXED, LMEM_ZEROINIT};
+use wolfden_api::codes::{control, win32};
 
 /// A C expression and the value that it must have according to the Rust side.
 pub(super) struct StaticAssertion {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Condvar, Mutex, PoisonError};
 
-use cluster_api::Level;
-use cluster_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{BOOL, RESOURCE_HANDLE};
+use wolfden_api::Level;
+use wolfden_api::codes::win32::{ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 
 use super::callbacks::{to_win32_code, with_resource};
 use super::{last_error, log_diagnostic, monitor};

@@ -16,10 +16,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use cluster_api::Level;
-use cluster_api::codes::win32::{ERROR_POSSIBLE_DEADLOCK, ERROR_RESOURCE_CALL_TIMED_OUT};
 use resapi_sys_mock::call_guard::forbidden_calls::{CallSite, EntryPoint, Forbidden, check_call};
 use resapi_sys_mock::wide;
+use wolfden_api::Level;
+use wolfden_api::codes::win32::{ERROR_POSSIBLE_DEADLOCK, ERROR_RESOURCE_CALL_TIMED_OUT};
 
 use crate::dll::{MonitorCallbacks, entry_points, monitor, verifier};
 use crate::mutex::lock;
@@ -154,7 +154,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
 }
 
 /// The resource in whose entry point or worker this thread is.
-pub(crate) fn current_resource() -> Option<cluster_api::Guid> {
+pub(crate) fn current_resource() -> Option<wolfden_api::Guid> {
     current_call_site().1?.resource
 }
 
@@ -250,7 +250,7 @@ fn report_violation(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_api::Guid;
+    use wolfden_api::Guid;
 
     fn call_info_for(call: &'static str) -> Arc<CallInfo> {
         Arc::new(CallInfo {

@@ -7,8 +7,6 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use cluster_api::Level;
-use cluster_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{
     BOOL, CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_APPLICATION_STATE, ClusterResourceApplicationOSHeartBeat,
     ClusterResourceApplicationReady, ClusterResourceApplicationStateUnknown, FAILURE_TYPE, FAILURE_TYPE_EMBEDDED,
@@ -17,6 +15,8 @@ use resapi_sys_mock::abi::{
 };
 use resapi_sys_mock::export::pointers::read_bytes;
 use resapi_sys_mock::{log_event, wide};
+use wolfden_api::Level;
+use wolfden_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
 
 use super::handles::{FIRST_RESOURCE, HandleError, find_resource};
 use super::{ResourceCallbacks, async_controls, dump_callbacks, host_table, last_error, log_diagnostic, monitor};

@@ -2,10 +2,10 @@
 //!
 //! Neither is made here. Each request succeeds and leaves a line in the cluster log, where its author can check it.
 
-use cluster_api::Level;
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resapi_sys_mock::abi::{BOOL, LPCWSTR, RESOURCE_HANDLE};
 use resapi_sys_mock::wide;
+use wolfden_api::Level;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use super::callbacks::{refuse_null, to_win32_code, with_resource};
 use super::{last_error, log_diagnostic};

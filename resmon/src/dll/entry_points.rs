@@ -11,12 +11,6 @@ use std::ffi::c_void;
 use std::ptr;
 use std::sync::{Arc, Once};
 
-use cluster_api::Level;
-use cluster_api::call::Arguments;
-use cluster_api::codes::win32::{
-    ERROR_GEN_FAILURE, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
-    ERROR_NOT_QUORUM_CAPABLE, ERROR_SUCCESS,
-};
 use resapi_sys_mock::abi::{
     CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTION_SIZE, CLRES_V2_FUNCTION_SIZE, CLRES_V3_FUNCTION_SIZE,
     CLRES_V4_FUNCTION_SIZE, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00, HANDLE,
@@ -27,6 +21,12 @@ use resapi_sys_mock::abi::{
     RESID,
 };
 use resapi_sys_mock::wide;
+use wolfden_api::Level;
+use wolfden_api::call::Arguments;
+use wolfden_api::codes::win32::{
+    ERROR_GEN_FAILURE, ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
+    ERROR_NOT_QUORUM_CAPABLE, ERROR_SUCCESS,
+};
 
 use super::load_error::FunctionTableError;
 use super::{async_controls, callbacks, last_error, log_diagnostic};

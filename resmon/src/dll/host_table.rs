@@ -10,13 +10,13 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use cluster_api::codes::win32::{
+use resapi_sys_mock::host::{DESCRIBE_RESOURCE, Host, HostTable, Value, table};
+use resapi_sys_mock::property_list::Description;
+use wolfden_api::codes::win32::{
     ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_HANDLE, ERROR_INVALID_NAME, ERROR_NO_MORE_ITEMS,
     ERROR_NOT_ENOUGH_MEMORY, ERROR_NOT_READY,
 };
-use cluster_api::{Guid, Level};
-use resapi_sys_mock::host::{DESCRIBE_RESOURCE, Host, HostTable, Value, table};
-use resapi_sys_mock::property_list::Description;
+use wolfden_api::{Guid, Level};
 
 use super::handles::{HandleError, HandleTable, find_resource};
 use super::{log_diagnostic, monitor};

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use cluster_api::codes::win32;
+use wolfden_api::codes::win32;
 
 use self::pe_file::{
     Function, ImageError, Import, MAX_FILE_BYTES, parse, read, read_delayed_imports, read_exports, read_imports,

@@ -7,8 +7,8 @@
 use std::ptr;
 use std::sync::Arc;
 
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resapi_sys_mock::abi::{CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use super::entry_points::LoadedType;
 use super::type_loader::{StartupExports, call_startup};

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::UNIX_EPOCH;
 
-use cluster_api::Level;
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resapi_sys_mock::abi::{LPCWSTR, STARTUP_EX_ROUTINE, STARTUP_ROUTINE};
 use resapi_sys_mock::host::BIND_ROUTINE;
 use resapi_sys_mock::{call_guard, wide};
+use wolfden_api::Level;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 use wolfden_os::libraries::{Format, NATIVE_FORMAT};
 
 use super::inspect::TYPES_EXPORT;
@@ -111,10 +111,10 @@ fn same_bytes(mut first: &File, mut second: &File) -> std::io::Result<bool> {
 /// The version of the file currently on disk. `None` if it cannot be read.
 pub(crate) fn version(dll_name: &str) -> Option<LibraryVersion> {
     let file = File::open(find(dll_name).ok()?).ok()?;
-    let mut digest = cluster_api::DIGEST_BASIS;
+    let mut digest = wolfden_api::DIGEST_BASIS;
     let mut chunk = Vec::new();
     while (&file).take(CHUNK_BYTES).read_to_end(&mut chunk).ok()? > 0 {
-        digest = cluster_api::digest(digest, &chunk);
+        digest = wolfden_api::digest(digest, &chunk);
         chunk.clear();
     }
     Some(LibraryVersion { digest, written_ns: modified_ns(&file)? })
@@ -520,7 +520,7 @@ mod tests {
     #[test]
     fn missing_file_error_lists_the_search_paths() {
         let error = find("no-such-library.so").expect_err("the file does not exist");
-        assert_eq!(error.code(), cluster_api::codes::win32::ERROR_MOD_NOT_FOUND);
+        assert_eq!(error.code(), wolfden_api::codes::win32::ERROR_MOD_NOT_FOUND);
         let message = error.to_string();
         assert!(message.contains("resources") && message.contains("no-such-library.so"), "{message}");
     }

@@ -5,8 +5,8 @@
 use std::io;
 use std::path::PathBuf;
 
-use cluster_api::call::TypeSpec;
-use cluster_api::codes::win32::{
+use wolfden_api::call::TypeSpec;
+use wolfden_api::codes::win32::{
     ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_DLL_INIT_FAILED, ERROR_MOD_NOT_FOUND,
     ERROR_PROC_NOT_FOUND, ERROR_REVISION_MISMATCH,
 };

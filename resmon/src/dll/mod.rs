@@ -11,7 +11,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use cluster_api::{Guid, Level, Refusal};
+use wolfden_api::{Guid, Level, Refusal};
 
 use crate::instance::status_details::DetailsError;
 use crate::instance::status_report::{ExitState, StatusReport};

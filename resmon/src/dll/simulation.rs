@@ -25,7 +25,7 @@ impl SimulationExport {
         Ok(export.ok().map(|symbol| SimulationExport(*symbol)))
     }
 
-    /// Sends a message of `cluster_api::simulation`, and returns the reply.
+    /// Sends a message of `wolfden_api::simulation`, and returns the reply.
     #[must_use]
     pub fn exchange(self, message: &str) -> String {
         let mut reply = String::new();

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::ptr;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 
-use cluster_api::call::TypeSpec;
-use cluster_api::codes::win32::{ERROR_CALL_NOT_IMPLEMENTED, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{
     CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00, PLOG_EVENT_ROUTINE,
     PSET_RESOURCE_STATUS_ROUTINE, STARTUP_EX_ROUTINE, STARTUP_ROUTINE,
 };
 use resapi_sys_mock::host::HostTable;
 use resapi_sys_mock::{log_event, wide};
+use wolfden_api::call::TypeSpec;
+use wolfden_api::codes::win32::{ERROR_CALL_NOT_IMPLEMENTED, ERROR_SUCCESS};
 
 use super::entry_points::{self, LoadedType};
 use super::library::LibraryFile;
@@ -156,7 +156,7 @@ impl TypeLoader {
 
     fn built_in(&self, dll_name: &str) -> Option<BuiltIn> {
         let has_name =
-            |built_in: &&BuiltIn| built_in.dll_names.iter().any(|name| cluster_api::names::same(name, dll_name));
+            |built_in: &&BuiltIn| built_in.dll_names.iter().any(|name| wolfden_api::names::same(name, dll_name));
         self.built_in.iter().find(has_name).copied()
     }
 

@@ -7,14 +7,14 @@ pub(crate) use implementation::*;
 mod implementation {
     use std::sync::atomic::{AtomicBool, Ordering};
 
-    use cluster_api::Level;
-    use resmon_verifier::instrumentation;
-    pub(crate) use resmon_verifier::instrumentation::{
+    use wolfden_api::Level;
+    use wolfden_verifier::instrumentation;
+    pub(crate) use wolfden_verifier::instrumentation::{
         caller_location, on_forbidden_call, start_type, wrap_callbacks, wrap_host_table, wrap_log_routine,
         wrap_status_routine,
     };
-    use resmon_verifier::protocol::LabFinding;
-    use resmon_verifier::rules::Severity;
+    use wolfden_verifier::protocol::LabFinding;
+    use wolfden_verifier::rules::Severity;
 
     use crate::dll::{handles, monitor};
     use crate::protocol::{RegistryCall, RegistryResponse, TraceKind, VERIFIER_VALUE};

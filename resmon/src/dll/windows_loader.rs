@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use cluster_api::Level;
 use libloading::os::windows::{LOAD_WITH_ALTERED_SEARCH_PATH, Library};
 use resapi_sys_mock::wide;
 use windows_sys::Win32::System::Environment::ExpandEnvironmentStringsW;
+use wolfden_api::Level;
 
 use super::import_check::{self, DllError, DllOrigin};
 use super::load_error::LoadError;

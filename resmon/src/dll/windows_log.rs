@@ -7,7 +7,6 @@
 use std::ffi::{CStr, c_char, c_void};
 use std::sync::Mutex;
 
-use cluster_api::Level;
 use resapi_sys_mock::wide;
 use windows_sys::Win32::Foundation::{DBG_PRINTEXCEPTION_C, DBG_PRINTEXCEPTION_WIDE_C, ERROR_INVALID_PARAMETER};
 use windows_sys::Win32::Globalization::{CP_ACP, MultiByteToWideChar};
@@ -17,6 +16,7 @@ use windows_sys::Win32::System::Diagnostics::Debug::{
 };
 use windows_sys::Win32::System::LibraryLoader::{GetProcAddress, LoadLibraryW};
 use windows_sys::Win32::System::Threading::GetCurrentProcess;
+use wolfden_api::Level;
 
 use super::windows::{last_error, set_last_error};
 use super::{call_guard, monitor};

@@ -7,7 +7,6 @@ use std::path::Path;
 use std::ptr;
 use std::time::Duration;
 
-use cluster_api::registry::{Value, ValueType};
 use resapi_sys_mock::wide;
 use windows_sys::Win32::Foundation::{
     ERROR_FILE_NOT_FOUND, ERROR_KEY_DELETED, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS, WAIT_OBJECT_0,
@@ -25,6 +24,7 @@ use windows_sys::Win32::System::Registry::{
 use windows_sys::Win32::System::Threading::{
     CreateEventW, GetCurrentProcess, INFINITE, OpenProcessToken, WaitForSingleObject,
 };
+use wolfden_api::registry::{Value, ValueType};
 
 use crate::instance::state_machine::format_win32_code;
 

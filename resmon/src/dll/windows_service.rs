@@ -3,8 +3,6 @@
 
 use std::ptr;
 
-use cluster_api::names::NETWORK_NAME_VARIABLES;
-use generic_service::{Process, System};
 use windows_sys::Win32::Foundation::{CloseHandle, HANDLE, WAIT_TIMEOUT};
 use windows_sys::Win32::System::Environment::{GetCommandLineW, SetEnvironmentVariableW};
 use windows_sys::Win32::System::JobObjects::{
@@ -20,6 +18,8 @@ use windows_sys::Win32::System::Threading::{
     CreateProcessW, GetCurrentProcess, GetExitCodeProcess, INFINITE, OpenProcess, PROCESS_INFORMATION,
     PROCESS_SYNCHRONIZE, PROCESS_TERMINATE, STARTUPINFOW, TerminateProcess, WaitForSingleObject,
 };
+use wolfden_api::names::NETWORK_NAME_VARIABLES;
+use wolfden_generic_service::{Process, System};
 
 use resapi_sys_mock::wide;
 
@@ -159,12 +159,12 @@ pub(crate) enum WrapperError {
 }
 
 /// Runs a service under a network name. Both the name and the command come from this process's command line
-/// (`generic_service::wrapper_command`). Waits for the service, which is killed if this process ends.
+/// (`wolfden_generic_service::wrapper_command`). Waits for the service, which is killed if this process ends.
 pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
     // SAFETY: the system's own text, for the life of the process.
     let line = unsafe { wide::read(GetCommandLineW()) }.unwrap_or_default();
     let (name, command) =
-        generic_service::wrapper_command::parse_wrapped(&line).ok_or(WrapperError::MissingArguments)?;
+        wolfden_generic_service::wrapper_command::parse_wrapped(&line).ok_or(WrapperError::MissingArguments)?;
     let name = wide::to_units(name);
     for variable in NETWORK_NAME_VARIABLES {
         let variable = wide::to_units(variable);

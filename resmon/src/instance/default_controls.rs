@@ -6,12 +6,12 @@
 //! processes them itself.
 #![forbid(unsafe_code)]
 
-use cluster_api::Refusal;
-use cluster_api::codes::control::*;
-use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{CLUS_CHAR_QUORUM, CLUS_CHAR_UNKNOWN, CLUS_RESCLASS_UNKNOWN};
 use resapi_sys_mock::property_list::{self, Value};
 use resapi_sys_mock::wide;
+use wolfden_api::Refusal;
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 
 use crate::protocol::{RegistryCall, RegistryResponse};
 
@@ -153,8 +153,8 @@ mod tests {
     use std::cell::RefCell;
     use std::collections::BTreeMap;
 
-    use cluster_api::codes::win32::{ERROR_INVALID_DATA, RPC_S_SERVER_UNAVAILABLE};
     use resapi_sys_mock::abi::{REG_DWORD, REG_SZ};
+    use wolfden_api::codes::win32::{ERROR_INVALID_DATA, RPC_S_SERVER_UNAVAILABLE};
 
     const USER_DEFINED_CODE: u32 = 0x0180_0000;
 

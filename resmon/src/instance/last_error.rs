@@ -1,8 +1,8 @@
 //! A library's explanation of a failure: the last error that it logs during a call.
 #![forbid(unsafe_code)]
 
-use cluster_api::call::Cause;
-use cluster_api::failure_event::FailureEvent;
+use wolfden_api::call::Cause;
+use wolfden_api::failure_event::FailureEvent;
 
 /// Longer messages are truncated.
 const MAX_CHARS: usize = 500;

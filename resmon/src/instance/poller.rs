@@ -5,7 +5,7 @@
 //! polled at all. Times are milliseconds; this module reads no clock.
 #![forbid(unsafe_code)]
 
-use cluster_api::call::Timing;
+use wolfden_api::call::Timing;
 
 /// The shortest interval that is honoured. Zero would poll without a pause and is invalid (reference 01.3).
 pub(crate) const MIN_POLL_INTERVAL_MS: u32 = 10;
@@ -104,7 +104,7 @@ impl PollClock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_api::Millis;
+    use wolfden_api::Millis;
 
     const LOOKS_ALIVE: Option<Poll> = Some(Poll::LooksAlive);
     const IS_ALIVE: Option<Poll> = Some(Poll::IsAlive);

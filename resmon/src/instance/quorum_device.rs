@@ -9,9 +9,9 @@
 //! separate thread; if Arbitrate still wins, the device is released again.
 #![forbid(unsafe_code)]
 
-use cluster_api::Level;
-use cluster_api::call::Status;
-use cluster_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
+use wolfden_api::Level;
+use wolfden_api::call::Status;
+use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
 
 use super::state_machine::InstanceState;
 use super::{ConcurrentCall, Instance, Job};

@@ -11,9 +11,9 @@
 
 mod step_builders;
 
-use cluster_api::Level;
-use cluster_api::call::{Cause, Status};
-use cluster_api::codes::win32::{ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::Level;
+use wolfden_api::call::{Cause, Status};
+use wolfden_api::codes::win32::{ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS};
 
 use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
 pub(crate) use step_builders::format_win32_code;

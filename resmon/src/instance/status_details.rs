@@ -3,8 +3,8 @@
 //! Each report is an entry of the replicated log, so changes that follow each other closely are reported together.
 #![forbid(unsafe_code)]
 
-use cluster_api::call::StatusDetails;
 use resapi_sys_mock::property_list::{self, ListError, Value};
+use wolfden_api::call::StatusDetails;
 
 use super::Instance;
 use crate::protocol::FromMonitor;
@@ -46,7 +46,7 @@ impl Instance {
     pub(crate) fn on_in_memory_properties(&mut self, list: &[u8]) -> Result<(), DetailsError> {
         let mut changed = self.details.current.clone();
         for property in property_list::parse(list)? {
-            let is = |name| cluster_api::names::same(&property.name, name);
+            let is = |name| wolfden_api::names::same(&property.name, name);
             match property.value()? {
                 Value::Sz(text) if is("ResourceSpecificStatus") => {
                     changed.text = Some(text.chars().take(MAX_TEXT_CHARS).collect());

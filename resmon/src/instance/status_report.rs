@@ -4,8 +4,8 @@
 //! [`ReportedState::Invalid`], so that the library can be blamed for it.
 #![forbid(unsafe_code)]
 
-use cluster_api::call::{Decline, Shortage};
 use resapi_sys_mock::abi;
+use wolfden_api::call::{Decline, Shortage};
 
 // States that resapi.h adds to CLUSTER_RESOURCE_STATE.
 const CANNOT_COME_ONLINE_ON_ANY_NODE: i32 = 126;

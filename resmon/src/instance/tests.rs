@@ -1,6 +1,6 @@
 //! Rules of the queue and the watchdog that real threads can show only by chance.
 
-use cluster_api::Millis;
+use wolfden_api::Millis;
 
 use super::*;
 
@@ -100,7 +100,7 @@ fn only_terminate_and_arbitrate_may_be_slow() {
 
 #[test]
 fn warning_during_a_refused_control_call_is_its_reason() {
-    use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
+    use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
     let check = |logged: &[(Level, &str)], code: u32, expected: Option<&str>| {
         let (mut instance, request) = (opened(), RequestId(1));
         instance.on_log_event(Level::Error, "before the call");

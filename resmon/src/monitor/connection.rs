@@ -11,8 +11,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::Level;
-use cluster_api::frame::FrameError;
+use wolfden_api::Level;
+use wolfden_api::frame::FrameError;
 
 use crate::dll::type_loader::{BuiltIn, TypeLoader};
 use crate::dll::{self, callbacks};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cluster_api::{Guid, Refusal};
+use wolfden_api::{Guid, Refusal};
 
 use super::Monitor;
 use super::scheduler::Timer;

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::ERROR_OPERATION_ABORTED;
-use cluster_api::{Guid, Level};
+use wolfden_api::codes::win32::ERROR_OPERATION_ABORTED;
+use wolfden_api::{Guid, Level};
 
 use super::Monitor;
 use crate::instance::state_machine::format_win32_code;

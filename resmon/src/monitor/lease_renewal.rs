@@ -5,7 +5,7 @@
 
 use std::sync::{Arc, MutexGuard, Weak};
 
-use cluster_api::Level;
+use wolfden_api::Level;
 
 use super::Monitor;
 use crate::clock::now_ms;

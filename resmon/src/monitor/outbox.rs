@@ -12,9 +12,9 @@ use std::net::TcpStream;
 use std::sync::{Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::ERROR_INVALID_DATA;
-use cluster_api::frame::FrameError;
-use cluster_api::{Guid, Level};
+use wolfden_api::codes::win32::ERROR_INVALID_DATA;
+use wolfden_api::frame::FrameError;
+use wolfden_api::{Guid, Level};
 
 #[cfg(unix)]
 use wolfden_os::network::send_nonblocking;
@@ -257,7 +257,7 @@ fn send_nonblocking(mut socket: &TcpStream, bytes: &[u8]) -> std::io::Result<usi
 mod tests {
     use super::*;
     use crate::protocol::RequestId;
-    use cluster_api::call::Status;
+    use wolfden_api::call::Status;
 
     fn log_line(number: usize) -> FromMonitor {
         let text = number.to_string();

@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
-use cluster_api::Refusal;
-use cluster_api::codes::win32::{ERROR_BUSY, ERROR_TIMEOUT, RPC_S_SERVER_UNAVAILABLE};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_TIMEOUT, RPC_S_SERVER_UNAVAILABLE};
 
 use crate::clock::{now_ms, wait_for_service};
 use crate::monitor::outbox::Outbox;

@@ -7,7 +7,7 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_api::Guid;
+use wolfden_api::Guid;
 
 use crate::clock::now_ms;
 use crate::monitor::timer_queue::TimerQueue;

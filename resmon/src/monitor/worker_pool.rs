@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_api::Guid;
+use wolfden_api::Guid;
 
 use super::Monitor;
 use super::scheduler::Timer;

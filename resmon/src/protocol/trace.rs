@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cluster_api::{Guid, Level};
 use serde::{Deserialize, Serialize};
+use wolfden_api::{Guid, Level};
 
 /// The entry points into which a fault can be injected.
 pub const FAULT_ENTRY_POINTS: [&str; 11] = [

@@ -1,6 +1,6 @@
 //! Callbacks from a resource's library, which may arrive on any thread at any time.
 
-use cluster_api::Level;
+use wolfden_api::Level;
 
 use super::Resource;
 use crate::dll::ResourceCallbacks;
@@ -70,7 +70,7 @@ impl ResourceCallbacks for Resource {
     }
 
     #[cfg(feature = "verifier")]
-    fn id(&self) -> cluster_api::Guid {
+    fn id(&self) -> wolfden_api::Guid {
         self.id
     }
 

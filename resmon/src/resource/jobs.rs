@@ -5,20 +5,20 @@
 
 use std::sync::{Arc, Weak};
 
-use cluster_api::Level;
-use cluster_api::call::{Arguments, Status};
-use cluster_api::codes::control::{
+use resapi_sys_mock::abi::CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON;
+use resapi_sys_mock::property_list::{DESCRIBE_PROPERTY_TABLE, Description};
+use wolfden_api::Level;
+use wolfden_api::call::{Arguments, Status};
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_CHECK_DRAIN_VETO, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
     CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES,
     CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STATE_CHANGE_REASON,
     CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
 };
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY,
     ERROR_OPERATION_ABORTED, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS,
 };
-use resapi_sys_mock::abi::CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON;
-use resapi_sys_mock::property_list::{DESCRIBE_PROPERTY_TABLE, Description};
 
 use super::library_call::{Caller, enter_library, load_type};
 use super::{OpenResource, Resource, required_dependencies, resource_key_path};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use cluster_api::call::TypeSpec;
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2};
+use wolfden_api::call::TypeSpec;
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2};
 
 use crate::call_record::CallRecord;
 use crate::clock::Stopwatch;

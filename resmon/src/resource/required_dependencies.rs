@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
-use cluster_api::names::same;
 use resapi_sys_mock::abi::{CLUS_RESCLASS_NETWORK, CLUS_RESCLASS_STORAGE};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::property_list::{parse_values, syntax};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
+use wolfden_api::names::same;
 
 /// Required types, each with another that does as well.
 const SUBSTITUTES: [(&str, &str); 3] = [

@@ -1,8 +1,8 @@
 //! How the results of entry points and of Cluster API functions read in a trace.
 
-use cluster_api::call::Arguments;
-use cluster_api::codes::control;
-use cluster_api::codes::win32::{
+use wolfden_api::call::Arguments;
+use wolfden_api::codes::control;
+use wolfden_api::codes::win32::{
     ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_RESOURCE_PROPERTIES_STORED,
     ERROR_SUCCESS,
 };

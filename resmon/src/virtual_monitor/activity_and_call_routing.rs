@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, Once, PoisonError, Weak};
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
-use cluster_api::{Guid, Level, Refusal};
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use wolfden_api::{Guid, Level, Refusal};
 
 use super::driver::{VirtualDriver, service_gone};
 use crate::dll::{self, MonitorCallbacks, callbacks};

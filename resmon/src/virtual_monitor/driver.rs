@@ -11,9 +11,9 @@ use std::sync::{Arc, Condvar, Mutex, OnceLock, PoisonError, Weak};
 use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_OPERATION_ABORTED, RPC_S_SERVER_UNAVAILABLE};
-use cluster_api::{Guid, Level, Refusal};
 use resapi::clock::Clock;
+use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, RPC_S_SERVER_UNAVAILABLE};
+use wolfden_api::{Guid, Level, Refusal};
 
 use super::activity_and_call_routing::{self, ActivitySignal};
 use super::{Fault, MonitorEvent, Options};

@@ -15,11 +15,11 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use cluster_api::Guid;
-use cluster_api::call::{OpenSpec, TypeSpec};
-use cluster_api::codes::win32::ERROR_INVALID_FUNCTION;
 use resapi::ResourceType;
 use resapi_sys_mock::abi::STARTUP_EX_ROUTINE;
+use wolfden_api::Guid;
+use wolfden_api::call::{OpenSpec, TypeSpec};
+use wolfden_api::codes::win32::ERROR_INVALID_FUNCTION;
 
 pub use crate::protocol::Fault;
 pub use activity_and_call_routing::ActivitySignal;

@@ -8,8 +8,8 @@ use std::process::ExitCode;
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_api::WindowsVersion;
-use cluster_api::names;
+use wolfden_api::WindowsVersion;
+use wolfden_api::names;
 use wolfden_os::admission::blocking::{self, Connection};
 use wolfden_os::admission::{Admission, Limits, Pool};
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clusreg::limits::{KEY_COST, MAX_VALUE_BYTES};
-use cluster_api::names;
-use cluster_api::registry::Value;
+use wolfden_api::names;
+use wolfden_api::registry::Value;
 
 use super::KeyValues;
 use crate::dll::windows_registry::{Key, RegistryError};

@@ -23,10 +23,10 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_api::WindowsVersion;
-use cluster_api::frame::FrameCodec;
-use cluster_api::registry::Value;
 use serde::{Deserialize, Serialize};
+use wolfden_api::WindowsVersion;
+use wolfden_api::frame::FrameCodec;
+use wolfden_api::registry::Value;
 
 pub use client::SessionClient;
 

@@ -1,7 +1,7 @@
 //! The registry values from which Windows programs learn which computer they run on.
 
-use cluster_api::WindowsVersion;
-use cluster_api::registry::Value;
+use wolfden_api::WindowsVersion;
+use wolfden_api::registry::Value;
 
 use crate::dll::windows_registry::{Key, RegistryError};
 

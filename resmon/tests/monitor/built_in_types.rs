@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
-use cluster_api::call::{Cause, EntryPoint, Status};
-use cluster_api::codes::control::*;
-use cluster_api::codes::win32::{
+use resapi_sys_mock::property_list::{self, Value};
+use rustix::process::{Pid, Signal, kill_process, test_kill_process};
+use wolfden_api::call::{Cause, EntryPoint, Status};
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::win32::{
     ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER, ERROR_NOT_QUORUM_CAPABLE,
     ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
 };
-use resapi_sys_mock::property_list::{self, Value};
-use rustix::process::{Pid, Signal, kill_process, test_kill_process};
-use test_wait::holds_within;
+use wolfden_test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, built_in_type, timing};
 

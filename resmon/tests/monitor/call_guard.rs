@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::win32::ERROR_POSSIBLE_DEADLOCK;
-use cluster_api::{Guid, Millis};
 use resmon::protocol::{Finding, FromMonitor, GuardMode, LogComponent};
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::win32::ERROR_POSSIBLE_DEADLOCK;
+use wolfden_api::{Guid, Millis};
 
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, timing, type_spec};
 use crate::fixture_libraries::misbehave_example;

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::Path;
 
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control;
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resmon::protocol::{FromMonitor, GuardMode};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use crate::fake_service::{FakeService, timing, type_spec};
 use crate::fixture_libraries::{self, cluster_api_dir};

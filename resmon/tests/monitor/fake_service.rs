@@ -11,16 +11,16 @@ use std::sync::mpsc::Receiver;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use cluster_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
-use cluster_api::{Guid, Millis, Refusal};
 use resapi_sys_mock::abi::{REG_DWORD, REG_SZ};
 use resapi_sys_mock::wide;
 use resmon::harness::{LEASE_MS, MonitorConnection, Service};
 use resmon::protocol::{
     FromMonitor, LEASE_PING_MS, RegistryCall, RegistryResponse, RequestId, TOKEN_VARIABLE, ToMonitor,
 };
-use test_wait::wait_for;
+use wolfden_api::call::{Cause, EntryPoint, OpenSpec, Status, Timing, TypeSpec};
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use wolfden_api::{Guid, Millis, Refusal};
+use wolfden_test_wait::wait_for;
 
 /// The timeout of every wait in a test.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-pub(crate) use c_fixtures::workspace_root;
+pub(crate) use wolfden_c_fixtures::workspace_root;
 
 /// `tests/fixtures/misbehaving.c`.
 pub(crate) fn misbehaving_library() -> &'static Path {
@@ -44,7 +44,7 @@ pub(crate) fn counter_library() -> &'static Path {
 /// `examples/hello-resource`.
 pub(crate) fn hello_library() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| c_fixtures::dependency_library("hello_resource"))
+    BUILT.get_or_init(|| wolfden_c_fixtures::dependency_library("hello_resource"))
 }
 
 /// `tests/fixtures/panicking.rs`.
@@ -61,7 +61,9 @@ pub(crate) fn panicking_library() -> &'static Path {
 /// The folder with `libclusapi` and `libresutils`.
 pub(crate) fn cluster_api_dir() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| c_fixtures::dependency_library("clusapi").parent().expect("a file is in a folder").to_owned())
+    BUILT.get_or_init(|| {
+        wolfden_c_fixtures::dependency_library("clusapi").parent().expect("a file is in a folder").to_owned()
+    })
 }
 
 /// Compiles C source that calls the cluster API, found in `api_dir`, into a resource library in `dir`.
@@ -69,7 +71,11 @@ pub(crate) fn compile_linked(source: &str, dir: &Path, api_dir: &Path) -> PathBu
     let (file, library) = (dir.join("linked.c"), dir.join(format!("liblinked{}", std::env::consts::DLL_SUFFIX)));
     std::fs::write(&file, source).expect("the folder is writable");
     let (search_path, run_path) = (format!("-L{}", api_dir.display()), format!("-Wl,-rpath,{}", api_dir.display()));
-    c_fixtures::compile_library(&file, &library, &[search_path.as_str(), run_path.as_str(), "-lresutils", "-lclusapi"]);
+    wolfden_c_fixtures::compile_library(
+        &file,
+        &library,
+        &[search_path.as_str(), run_path.as_str(), "-lresutils", "-lclusapi"],
+    );
     library
 }
 
@@ -86,6 +92,6 @@ pub(crate) fn build_variant(library: &Path, source: &str, placeholder: &str, rep
 pub(crate) fn compile(source: &str) -> PathBuf {
     let name = Path::new(source).file_stem().and_then(|stem| stem.to_str()).expect("a plain name");
     let library = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("lib{name}{}", std::env::consts::DLL_SUFFIX));
-    c_fixtures::compile_library(source, &library, &[]);
+    wolfden_c_fixtures::compile_library(source, &library, &[]);
     library
 }

@@ -1,9 +1,9 @@
 //! Types of every interface version, and the routing of each control code of the reference.
 
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::control;
-use cluster_api::codes::routing::{Fallback, Route, route};
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::control;
+use wolfden_api::codes::routing::{Fallback, Route, route};
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 
 use crate::fake_service::{FakeService, timing, type_spec};
 use crate::fixture_libraries::versions_library;

@@ -4,9 +4,9 @@ use std::net::TcpListener;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::channel;
 
-use cluster_api::call::{Cause, EntryPoint, Status};
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resmon::protocol::{FRAMES, FromMonitor, TOKEN_VARIABLE, ToMonitor};
+use wolfden_api::call::{Cause, EntryPoint, Status};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, TIMEOUT, timing, type_spec};
 use crate::fixture_libraries::{counter_library, misbehaving_library};
@@ -25,7 +25,7 @@ fn nothing_comes_online_before_the_first_lease() {
     let generation = service.send_call(1, EntryPoint::Online);
     // Other calls are served meanwhile; the Online request keeps waiting.
     assert_eq!(
-        service.control(1, cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO, &[]),
+        service.control(1, wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO, &[]),
         (ERROR_SUCCESS, vec![0; 8])
     );
     assert!(!service.received_messages().iter().any(|message| matches!(message, FromMonitor::Status { .. })));

@@ -1,9 +1,9 @@
 //! Libraries rebuilt while their resources exist: the next Online switches a resource to the new version.
 
-use cluster_api::Guid;
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use resmon::protocol::{FromMonitor, LibraryVersion, ToMonitor};
+use wolfden_api::Guid;
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 
 use crate::fake_service::{FakeService, timing, type_spec};
 use crate::fixture_libraries::build_variant;

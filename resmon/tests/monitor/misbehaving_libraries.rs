@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::win32::{
+use resmon::protocol::FromMonitor;
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_EXCEPTION_IN_RESOURCE_CALL,
     ERROR_GEN_FAILURE,
 };
-use cluster_api::{Guid, Millis};
-use resmon::protocol::FromMonitor;
+use wolfden_api::{Guid, Millis};
 
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, timing, type_spec};
 use crate::fixture_libraries::{misbehaving_library, panicking_library};

@@ -1,9 +1,9 @@
 //! Quorum devices: aborting a blocked Arbitrate, and automatic release.
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
-use cluster_api::{Guid, Millis};
 use resmon::protocol::{FromMonitor, ToMonitor};
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
+use wolfden_api::{Guid, Millis};
 
 use crate::fake_service::{FakeService, built_in_type, timing, type_spec};
 use crate::fixture_libraries::quorum_library;

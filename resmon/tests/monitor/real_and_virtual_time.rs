@@ -5,17 +5,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use cluster_api::call::EntryPoint::{Arbitrate, CheckDrain, Close, Offline, Online, Release, Terminate};
-use cluster_api::call::{Arguments, EntryPoint, OpenSpec, Status, Timing};
-use cluster_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_UNKNOWN,
-};
-use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_SUCCESS};
-use cluster_api::{Guid, Millis};
 use resapi_sys_mock::abi::{REG_DWORD, REG_SZ};
 use resapi_sys_mock::wide;
 use resmon::protocol::{Finding, FromMonitor, GuardMode, RequestId, ToMonitor};
 use resmon::virtual_monitor::{ActivitySignal, Library, MonitorEvent, Options, VirtualMonitor};
+use wolfden_api::call::EntryPoint::{Arbitrate, CheckDrain, Close, Offline, Online, Release, Terminate};
+use wolfden_api::call::{Arguments, EntryPoint, OpenSpec, Status, Timing};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_UNKNOWN,
+};
+use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_SUCCESS};
+use wolfden_api::{Guid, Millis};
 
 use super::call_guard_table::forbidden_calls_source;
 use crate::fake_service::{FakeService, Hive, TIMEOUT, handle_registry_call, resource_key_path, timing, type_spec};

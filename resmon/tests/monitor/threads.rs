@@ -1,10 +1,10 @@
 //! The threads of a monitor: none for a resource that is not being called, and enough when calls block.
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::win32::ERROR_OPERATION_ABORTED;
-use cluster_api::{Guid, Millis};
 use resmon::protocol::{Fault, FaultChange, FromMonitor, InjectedFault, ToMonitor};
-use test_wait::holds_within;
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::win32::ERROR_OPERATION_ABORTED;
+use wolfden_api::{Guid, Millis};
+use wolfden_test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, timing, type_spec};
 use crate::fixture_libraries::{counter_library, hello_library};

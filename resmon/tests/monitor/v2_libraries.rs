@@ -1,9 +1,9 @@
 //! A library of interface version 2, which also uses the host table.
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_CANCELLED};
-use cluster_api::{Guid, Millis};
 use resmon::protocol::{FromMonitor, ToMonitor};
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_CANCELLED};
+use wolfden_api::{Guid, Millis};
 
 use crate::fake_service::{FakeService, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::v2_library;

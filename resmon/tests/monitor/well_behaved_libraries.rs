@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use cluster_api::call::{Cause, EntryPoint, Status, Timing};
-use cluster_api::codes::control::*;
-use cluster_api::codes::win32::{
-    ERROR_BAD_EXE_FORMAT, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
-};
-use cluster_api::{Guid, Millis};
-use cluster_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
 use resapi_sys_mock::abi::REG_SZ;
 use resapi_sys_mock::property_list::{self, Value};
 use resapi_sys_mock::wide;
 use resmon::protocol::ToMonitor;
+use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::win32::{
+    ERROR_BAD_EXE_FORMAT, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
+};
+use wolfden_api::{Guid, Millis};
+use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
 
 use crate::fake_service::{FakeService, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::{cluster_api_dir, compile_linked, counter_library, hello_library};
@@ -170,7 +170,7 @@ fn invalid_library_files_are_refused_with_a_remedy() {
     check_load_error(&windows, ERROR_BAD_EXE_FORMAT, &["windows.dll", "Wine"]);
 }
 
-#[test_requirements::requires(linux)]
+#[wolfden_test_requirements::requires(linux)]
 #[test]
 fn a_library_without_startup_is_refused() {
     let dir = tempfile::tempdir().expect("a folder for the test");

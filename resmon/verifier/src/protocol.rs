@@ -4,8 +4,8 @@
 //! connects to its service, and sends [`Message::Hello`]. Each [`Command`] gets one reply; findings come at any time,
 //! and always before the reply to a later command. Entry points are called through the monitor's own protocol.
 
-use cluster_api::frame::FrameCodec;
 use serde::{Deserialize, Serialize};
+use wolfden_api::frame::FrameCodec;
 
 use crate::rules::{Rule, Severity};
 

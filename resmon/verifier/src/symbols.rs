@@ -23,7 +23,7 @@ const LANGUAGE_PATHS: [&str; 8] = [
     "/Microsoft Visual Studio/",
 ];
 const WOLFDEN_PATHS: [&str; 5] =
-    ["crates/resapi/src/", "resapi-sys-mock/", "crates/cluster-api/", "resmon/src/", "resmon/verifier/"];
+    ["crates/resapi/src/", "resapi-sys-mock/", "crates/wolfden-api/", "resmon/src/", "resmon/verifier/"];
 
 /// A place in a library.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

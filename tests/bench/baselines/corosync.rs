@@ -107,7 +107,7 @@ pub(crate) fn measure_idle_cpu(scale: Scale) -> Measurement {
 impl Cluster {
     /// Boots the nodes and waits until all have joined. No resource runs yet. Dropping it kills all processes.
     fn boot(resources: u32) -> Result<Cluster> {
-        if let Some(reason) = test_requirements::unmet!(namespaces, network_tools) {
+        if let Some(reason) = wolfden_test_requirements::unmet!(namespaces, network_tools) {
             bail!(reason);
         }
         let test_dir = TestDir::new();

@@ -8,7 +8,7 @@ use anyhow::bail;
 use crate::benchmark::Measurement;
 use crate::cpu_time::cpu_ms;
 
-/// Resources of a group, as in the cluster of `crates/cluster-sim/examples/large_cluster.rs`.
+/// Resources of a group, as in the cluster of `crates/wolfden-sim/examples/large_cluster.rs`.
 const RESOURCES_PER_GROUP: u32 = 5;
 
 /// crm_simulate rereads and rewrites its whole configuration at each step, so a large cluster takes hours.

@@ -1,4 +1,4 @@
-use cluster_sim::rng::Rng;
+use wolfden_sim::rng::Rng;
 
 use super::*;
 

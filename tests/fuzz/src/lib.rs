@@ -4,15 +4,15 @@
 //! was accepted. `cargo xtask fuzz` runs them under libFuzzer; `cargo test` replays the corpus.
 
 use clusreg::{FileTime, Hive, reg_text};
-use cluster_api::{Guid, Refusal};
-use cluster_config::build_cluster;
-use cluster_config::import::{self, Source};
-use cluster_engine::state::model::dependency::Expression;
 use msrpc::ndr::{Bytes, Decode, Encode, Handle, Reader, Writer};
 use msrpc::ntlm::Account;
 use msrpc::pdu::{self, Connection, HEADER_BYTES, Syntax};
 use resapi_sys_mock::property_list::{self, Value};
 use resmon::protocol::{FRAMES, FromMonitor, ToMonitor};
+use wolfden_api::{Guid, Refusal};
+use wolfden_config::build_cluster;
+use wolfden_config::import::{self, Source};
+use wolfden_engine::state::model::dependency::Expression;
 
 /// The content of a property list: names, and the syntax and the bytes of each value.
 type Properties = Vec<(String, Vec<(u32, Vec<u8>)>)>;

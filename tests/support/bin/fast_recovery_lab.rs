@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use cluster_lab::LabOptions;
+use wolfden_lab::LabOptions;
 
 fn main() -> ExitCode {
     let args: Vec<OsString> = std::env::args_os().skip(1).collect();
@@ -20,7 +20,7 @@ fn main() -> ExitCode {
         eprintln!("NODES and RECOVER_MS are numbers");
         return ExitCode::FAILURE;
     };
-    cluster_lab::run(LabOptions {
+    wolfden_lab::run(LabOptions {
         nodes: Some(nodes),
         dir: Some(PathBuf::from(dir)),
         port: 0,

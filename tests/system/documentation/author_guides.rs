@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;

@@ -9,7 +9,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::artifacts;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;

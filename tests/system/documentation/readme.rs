@@ -9,7 +9,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::json;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::combined_output;
@@ -177,7 +177,7 @@ fn commands_of_the_guides_to_api_trace_and_built_in_types_succeed() {
 #[requires(postgresql, root)]
 #[test]
 fn commands_of_the_postgresql_example_succeed() {
-    const PAGE: &str = "examples/postgresql/README.md";
+    const PAGE: &str = "examples/postgresql-resource/README.md";
     let [block] = &code_blocks(&read_repo_file(PAGE), "sh")[..] else { panic!("one block is expected") };
     let test_dir = TestDir::new();
     make_world_readable(test_dir.path());

@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use cluster_api::codes::win32::ERROR_SUCCESS;
 use msrpc::ndr::{Bytes, Decode, DecodeError, Encode, Handle, Reader};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
 use wolfden_tests::cmrp_client::{Client, Text};
 
 use super::TYPE;

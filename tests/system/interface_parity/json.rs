@@ -1,10 +1,10 @@
 //! Reads the cluster through REST and the command line. Every field of their JSON is a fact.
 
-use cluster_view::url::encode_segment;
 use serde_json::Value;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::json_text;
 use wolfden_tests::test_dir::TestDir;
+use wolfden_view::url::encode_segment;
 
 use super::facts::{Facts, Object};
 use super::{NAMES, TYPE, cluster, run};

@@ -6,10 +6,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_node::lifecycle::process_files;
 use rustix::process::Signal;
 use serde_json::json;
-use test_wait::holds_within;
+use wolfden_node::lifecycle::process_files;
+use wolfden_test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};

@@ -4,10 +4,10 @@
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_CLUSTER_NO_QUORUM, ERROR_GROUP_NOT_FOUND};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use test_wait::{Stopwatch, holds_within};
+use wolfden_api::codes::win32::{ERROR_CLUSTER_NO_QUORUM, ERROR_GROUP_NOT_FOUND};
+use wolfden_test_wait::{Stopwatch, holds_within};
 use wolfden_tests::groups;
 use wolfden_tests::lab::{Lab, signal};
 use wolfden_tests::processes;

@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_READY};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use test_wait::{holds_within, wait_for};
+use wolfden_api::codes::win32::{ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_READY};
+use wolfden_test_wait::{holds_within, wait_for};
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::{artifacts, windows};
 
 fn algorithms_library() -> PathBuf {

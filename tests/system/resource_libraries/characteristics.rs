@@ -1,12 +1,6 @@
 //! What a resource library can request of the cluster, end to end: characteristics, drain vetoes, locked mode and
 //! cancellation.
 
-use cluster_api::codes::control::*;
-use cluster_api::codes::win32::{
-    ERROR_ALL_NODES_NOT_AVAILABLE, ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE, ERROR_CLUSTER_RESOURCE_LOCKED_STATUS,
-    ERROR_CLUSTER_SINGLETON_RESOURCE, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_SUCCESS,
-};
-use cluster_view::url::encode_segment;
 use resapi_sys_mock::abi::{
     CLUS_CHAR_BROADCAST_DELETE, CLUS_CHAR_DELETE_REQUIRES_ALL_NODES, CLUS_CHAR_NOTIFY_NEW_OWNER,
     CLUS_CHAR_OPERATION_CONTEXT, CLUS_CHAR_SINGLE_CLUSTER_INSTANCE, CLUS_CHAR_SINGLE_GROUP_INSTANCE,
@@ -14,10 +8,16 @@ use resapi_sys_mock::abi::{
 };
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::win32::{
+    ERROR_ALL_NODES_NOT_AVAILABLE, ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE, ERROR_CLUSTER_RESOURCE_LOCKED_STATUS,
+    ERROR_CLUSTER_SINGLETON_RESOURCE, ERROR_INVALID_PARAMETER, ERROR_INVALID_STATE, ERROR_IO_PENDING, ERROR_SUCCESS,
+};
 use wolfden_tests::control_code_lab::ControlCodeLab;
 use wolfden_tests::groups;
 use wolfden_tests::lab;
 use wolfden_tests::rest_client::RestClient;
+use wolfden_view::url::encode_segment;
 
 /// The library's own control codes for lock and unlock, and the code it logs when Cancel is called.
 const LOCK: u32 = 0x0180_0004;

@@ -1,11 +1,11 @@
 //! Control codes end to end: a clusapi program, two services, their monitors and a library. Codes are routed as
 //! reference 05.3 says, internal ones are sent when 01.8 says, and registry checkpoints follow their resource.
 
-use cluster_api::codes::control::*;
-use cluster_api::codes::routing::{Fallback, Route, route};
-use cluster_api::codes::win32::{ERROR_ALREADY_EXISTS, ERROR_FILE_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 use serde_json::json;
-use test_wait::holds_within;
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::routing::{Fallback, Route, route};
+use wolfden_api::codes::win32::{ERROR_ALREADY_EXISTS, ERROR_FILE_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
+use wolfden_test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::control_code_lab::{ControlCodeLab, TIMEOUT};
 use wolfden_tests::groups;

@@ -4,12 +4,11 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES;
-use cluster_api::codes::win32::{ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, ERROR_RESOURCE_NOT_FOUND};
-use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
-use test_requirements::requires;
-use test_wait::{holds_within, let_time_pass, wait_for};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES;
+use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, ERROR_RESOURCE_NOT_FOUND};
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::{holds_within, let_time_pass, wait_for};
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::Lab;
@@ -17,6 +16,7 @@ use wolfden_tests::processes::combined_output;
 use wolfden_tests::rest_client::WAIT_TIMEOUT;
 use wolfden_tests::rest_client::{RestClient, RestResponse};
 use wolfden_tests::test_dir::TestDir;
+use wolfden_view::url::encode_segment;
 
 const EVENT_MONITOR_DIED: u32 = 1146;
 

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use cluster_view::trace::{TraceRecordKind as Kind, TraceRecordView, TraceView};
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
 use wolfden_tests::{artifacts, groups};
+use wolfden_view::trace::{TraceRecordKind as Kind, TraceRecordView, TraceView};
 
 /// Control codes of `traced.c`.
 const CODE_THAT_CRASHES: u32 = 0x0120_0002;
@@ -45,7 +45,7 @@ fn trace(lab: &Lab) -> TraceView {
 
 /// Waits for a record, and returns the first that matches.
 fn wait_for(lab: &Lab, what: &str, is_match: impl Fn(&TraceRecordView) -> bool) -> TraceRecordView {
-    let found = test_wait::wait_for(WINE_START_TIMEOUT, || trace(lab).records.into_iter().find(&is_match));
+    let found = wolfden_test_wait::wait_for(WINE_START_TIMEOUT, || trace(lab).records.into_iter().find(&is_match));
     found.unwrap_or_else(|| {
         panic!("the trace has no {what}: {:#?}", trace(lab).records.iter().map(line).collect::<Vec<_>>())
     })
@@ -156,7 +156,7 @@ impl Follower {
 
     fn wait_until(&self, what: &str, is_match: impl Fn(&TraceRecordView) -> bool) -> Vec<TraceRecordView> {
         let read = || std::fs::read_to_string(&self.1).expect("the file");
-        let records = test_wait::wait_for(Duration::from_secs(60), || {
+        let records = wolfden_test_wait::wait_for(Duration::from_secs(60), || {
             let records: Vec<TraceRecordView> =
                 read().lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
             records.iter().any(&is_match).then_some(records)

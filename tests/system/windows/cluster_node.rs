@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::Lab;
 use wolfden_tests::rest_client::json_text;
 use wolfden_tests::test_dir::TestDir;

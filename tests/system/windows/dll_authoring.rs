@@ -4,16 +4,16 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
-use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
-use test_requirements::requires;
-use test_wait::holds_within;
+use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::holds_within;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
 use wolfden_tests::{artifacts, groups};
+use wolfden_view::url::encode_segment;
 
 /// Runs the commands under "Run an existing DLL" in docs/guides/resource-types/windows-dlls.md. Each must succeed, and
 /// the group must end up online on another node.

@@ -3,12 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use cluster_api::codes::win32::ERROR_MOD_NOT_FOUND;
-use cluster_view::url::encode_segment;
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use test_requirements::requires;
-use test_wait::holds_within;
+use wolfden_api::codes::win32::ERROR_MOD_NOT_FOUND;
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::holds_within;
 use wolfden_tests::artifacts;
 use wolfden_tests::groups;
 use wolfden_tests::lab::{self, Lab};
@@ -16,6 +15,7 @@ use wolfden_tests::processes::Process;
 use wolfden_tests::rest_client::RestResponse;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT, windows_path};
+use wolfden_view::url::encode_segment;
 
 use super::wait_until;
 
@@ -205,9 +205,9 @@ fn resource_recovers_after_wineserver_is_killed() {
 
 /// The wineserver of a node: it holds one of the locks of the node.
 fn wineserver_pid(test_dir: &TestDir, node: &str) -> Option<i32> {
-    let node_processes = cluster_node::lifecycle::process_files::live_processes(&lab::run_dir(test_dir, node));
+    let node_processes = wolfden_node::lifecycle::process_files::live_processes(&lab::run_dir(test_dir, node));
     let pids = node_processes.into_iter().filter_map(|process| match process {
-        cluster_node::lifecycle::process_files::NodeProcess::Other(pid) => Some(pid),
+        wolfden_node::lifecycle::process_files::NodeProcess::Other(pid) => Some(pid),
         _ => None,
     });
     let is_server =

@@ -2,15 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
-use cluster_api::codes::win32::ERROR_BAD_EXE_FORMAT;
-use cluster_view::url::encode_segment;
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_api::codes::win32::ERROR_BAD_EXE_FORMAT;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab, run_cli};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
 use wolfden_tests::{artifacts, groups};
+use wolfden_view::url::encode_segment;
 
 const ENVIRONMENT_KEY: &str = r"HKLM\System\CurrentControlSet\Control\Session Manager\Environment";
 

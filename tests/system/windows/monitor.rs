@@ -4,10 +4,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_api::call::{Cause, EntryPoint, Status};
 use resmon::protocol::{FromMonitor, LogComponent};
-use test_requirements::requires;
-use test_wait::holds_within;
+use wolfden_api::call::{Cause, EntryPoint, Status};
+use wolfden_test_requirements::requires;
+use wolfden_test_wait::holds_within;
 use wolfden_tests::standalone_monitor::{Monitor, WineEnvironment};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, report_metric, windows};

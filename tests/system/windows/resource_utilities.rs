@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::json;
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;

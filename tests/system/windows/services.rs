@@ -4,7 +4,7 @@ use std::path::Path;
 
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use test_requirements::requires;
+use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::processes::{self, Process};
 use wolfden_tests::test_dir::TestDir;

@@ -3,7 +3,7 @@ import type { Schemas } from '../api/types';
 import type { TimeAxis } from '../timeline/time-axis';
 import { formatCount } from '../ui/format';
 
-/** `GET /lab/client`; the fields are described at `ClientView` in `cluster-view`. */
+/** `GET /lab/client`; the fields are described at `ClientView` in `wolfden-view`. */
 export type LabClient = Schemas['ClientView'];
 /** `node` acknowledged it; null if it failed. */
 export interface ClientRequest {

@@ -1,4 +1,4 @@
-/** The simulator's answer to `NodeVotes` (simulator/src/node_votes.rs), and its words. */
+/** The simulator's answer to `NodeVotes` (browser-sim/src/node_votes.rs), and its words. */
 export interface NodeVotes {
   Name: string;
   Status: keyof typeof STATUS_TEXTS;

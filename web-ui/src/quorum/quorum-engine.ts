@@ -24,7 +24,7 @@ export class QuorumEngine {
     for (const request of source) await this.#worker.call({ call: request });
   }
 
-  /** Sends a `QuorumRequest` (simulator/src/quorum). */
+  /** Sends a `QuorumRequest` (browser-sim/src/quorum). */
   call<T>(request: unknown): Promise<T> {
     return this.#worker.call<T>({ call: { Quorum: request } });
   }

@@ -1,4 +1,4 @@
-/** The types of `/roles` (cluster-view's `role`), and of a draft's trial in the simulator. */
+/** The types of `/roles` (wolfden-view's `role`), and of a draft's trial in the simulator. */
 import type { SimulatorSchemas } from '../api/types';
 import type { components } from '../../generated/openapi';
 

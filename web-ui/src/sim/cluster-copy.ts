@@ -1,4 +1,4 @@
-/** A copy of a cluster, from which simulations and forecasts start (`cluster_view::simulation`). */
+/** A copy of a cluster, from which simulations and forecasts start (`wolfden_view::simulation`). */
 import type { SimulatorSchemas } from '../api/types';
 import { API, parseJson } from '../api/client';
 

@@ -1,4 +1,4 @@
-/** What the simulator answers to a question about a cluster (`cluster_analysis::forecast`). The page only draws it. */
+/** What the simulator answers to a question about a cluster (`wolfden_analysis::forecast`). The page only draws it. */
 import type { SimulatorSchemas } from '../api/types';
 
 export type Forecast = SimulatorSchemas['Forecast'];

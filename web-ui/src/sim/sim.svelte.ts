@@ -123,7 +123,7 @@ class SimStore {
     await this.whatIf([]);
   }
 
-  /** Sends the simulator a request about the moment that is shown, which changes nothing (simulator/src/request.rs). */
+  /** Sends the simulator a request about the moment that is shown, which changes nothing (browser-sim/src/request.rs). */
   call<T>(request: unknown): Promise<T> {
     return this.#engine(0).call<T>({ call: request });
   }

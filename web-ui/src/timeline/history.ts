@@ -1,5 +1,5 @@
 /**
- * The cluster's history as the service or the simulator tells it (`cluster_view::history`), and look-ups in it. The page
+ * The cluster's history as the service or the simulator tells it (`wolfden_view::history`), and look-ups in it. The page
  * infers nothing: states, outages, incidents and headlines all come from there. Times are ms since 1970.
  */
 import type { components } from '../../generated/openapi';

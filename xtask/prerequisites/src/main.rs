@@ -10,8 +10,8 @@ use std::process::{Command, ExitCode, Stdio};
 use std::time::Duration;
 use std::{env, io, thread};
 
-use xtask_prerequisites::commands::{cargo, run};
-use xtask_prerequisites::{BUILD_DEMO, target_dir, web};
+use wolfden_prerequisites::commands::{cargo, run};
+use wolfden_prerequisites::{BUILD_DEMO, target_dir, web};
 
 /// The first argument of the second process. The process id of the demo follows, unless the demo is detached.
 const BUILD_SIMULATOR: &str = "--build-simulator";
@@ -36,7 +36,7 @@ fn main() -> ExitCode {
 
 /// Replaces this process, so that signals reach the demo. Relative paths in the arguments keep their meaning.
 fn demo(root: &Path) -> io::Result<()> {
-    if let Err(missing) = xtask_prerequisites::ensure_web_tools() {
+    if let Err(missing) = wolfden_prerequisites::ensure_web_tools() {
         return Err(io::Error::other(format!("{missing}\nThen run `cargo demo` again.")));
     }
 

@@ -56,7 +56,7 @@ pub fn build_page(root: &Path) -> io::Result<()> {
 /// If cargo fails, or the module cannot be copied.
 pub fn build_simulator(root: &Path) -> io::Result<()> {
     let mut build = cargo();
-    build.current_dir(root).args(["rustc", "--locked", "--package", "page-simulator"]);
+    build.current_dir(root).args(["rustc", "--locked", "--package", "wolfden-browser-sim"]);
     build.args(["--profile", "wasm", "--target", WASM_TARGET]);
     // Cargo skips link-time optimization for a library that is also built as an rlib, so ask for the cdylib alone.
     build.args(["--lib", "--crate-type", "cdylib"]);
@@ -64,7 +64,7 @@ pub fn build_simulator(root: &Path) -> io::Result<()> {
     build.args(["--", "-Clink-arg=--compress-relocations"]);
     run(&mut build)?;
 
-    let built = target_dir(root).join(WASM_TARGET).join("wasm/page_simulator.wasm");
+    let built = target_dir(root).join(WASM_TARGET).join("wasm/wolfden_browser_sim.wasm");
     // Vite's development server, the unit tests and later builds of the page take the module from `public`.
     for folder in ["web-ui/public", "web-ui/dist"] {
         copy_if_changed(&built, &root.join(folder).join(SIMULATOR))

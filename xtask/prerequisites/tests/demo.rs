@@ -7,8 +7,8 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use test_wait::holds_within;
-use xtask_prerequisites::web::SIMULATOR_LOG;
+use wolfden_prerequisites::web::SIMULATOR_LOG;
+use wolfden_test_wait::holds_within;
 
 const NODE: (&str, &str) = ("node", "echo v22.12.0");
 const NPM: (&str, &str) = ("npm", "true");
@@ -36,7 +36,7 @@ const ALL_TOOLS: [(&str, &str); 9] = [
     // Gives up when the checkout is removed.
     ("await", "while test ! -s $1 && test -e await; do /bin/sleep 0.05; done"),
     (CLUSTER, r#"await started; echo cluster "$@""#),
-    ("target/wasm32-unknown-unknown/wasm/page_simulator.wasm", ""),
+    ("target/wasm32-unknown-unknown/wasm/wolfden_browser_sim.wasm", ""),
 ];
 const TIMEOUT: Duration = Duration::from_secs(60);
 

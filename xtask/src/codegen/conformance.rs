@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use conformance_cases::{Case, Confidence};
+use wolfden_conformance_cases::{Case, Confidence};
 
 use super::{Rows, push_line, read_csv};
 
@@ -55,7 +55,7 @@ struct Entry {
 }
 
 pub(super) fn render_page(root: &Path) -> Result<String> {
-    let mut entries: Vec<Entry> = conformance_cases::load_all(root)?.into_iter().map(scenario_entry).collect();
+    let mut entries: Vec<Entry> = wolfden_conformance_cases::load_all(root)?.into_iter().map(scenario_entry).collect();
     for row in read_csv(root, "other-cases.csv")? {
         entries.push(table_entry(root, &row).with_context(|| format!("other-cases.csv: {}", row.join(",")))?);
     }

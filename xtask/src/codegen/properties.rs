@@ -144,7 +144,7 @@ fn parse_earlier_default(text: &str) -> Option<(&str, u64)> {
 pub(super) fn render_table(properties: &[Property<'_>]) -> String {
     let mut text = String::from(
         "//! Every common property. Made from docs/reference/data/common-properties.csv by `cargo xtask codegen`.\n\n\
-         use cluster_api::WindowsVersion;\nuse cluster_api::registry::ValueType;\nuse cluster_api::rpc::Kind;\n\n\
+         use wolfden_api::WindowsVersion;\nuse wolfden_api::registry::ValueType;\nuse wolfden_api::rpc::Kind;\n\n\
          use super::{Property, row};\n\n\
          /// Name, type, default, least and greatest value, and whether the service alone sets it; in the order of the lists.\n\
          #[rustfmt::skip]\npub const TABLE: &[Property] = &[\n",

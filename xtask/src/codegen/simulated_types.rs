@@ -6,7 +6,7 @@ use super::{Rows, push_line};
 const NAME: usize = 0;
 const IS_IMPLEMENTED: usize = 11;
 
-/// The text of `crates/cluster-view/src/implemented_types.rs`.
+/// The text of `crates/wolfden-view/src/implemented_types.rs`.
 pub(super) fn render_implemented(types: &Rows) -> String {
     let mut text = String::from(
         "//! The built-in types. Made from docs/reference/data/resource-types.csv by `cargo xtask codegen`.\n\n\

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use cluster_api::object::Object;
-use cluster_engine::state::ClusterState;
-use cluster_sim::arbitration::{Algorithm, Error, Loader};
-use cluster_view::values::to_json;
 use resmon::{LoadError, SimulationExport};
 use serde_json::Value;
+use wolfden_api::object::Object;
+use wolfden_engine::state::ClusterState;
+use wolfden_sim::arbitration::{Algorithm, Error, Loader};
+use wolfden_view::values::to_json;
 
 /// [`load`] or [`load_real`].
 type Load = fn(&Path, &str, Option<&str>) -> Result<Algorithm, Error>;
@@ -44,16 +44,16 @@ pub(crate) fn load(folder: &Path, library: &str, type_name: Option<&str>) -> Res
 
 /// Prepares a type to run in real Resource Monitors.
 pub(crate) fn load_real(folder: &Path, library: &str, type_name: Option<&str>) -> Result<Algorithm, Error> {
-    let file = cluster_dll_test::resolve_library_path(Path::new(&locate(folder, library)));
+    let file = wolfden_dll_test::resolve_library_path(Path::new(&locate(folder, library)));
     let file = file.map_err(|error| Error::Library(format!("{}: {error}", folder.join(library).display())))?;
     let unnamed =
         || Error::Library(format!("specify the type with --type; `cluster dll inspect {library}` lists the types"));
-    cluster_dll_test::real_time_algorithm(&file.to_string_lossy(), type_name.ok_or_else(unnamed)?)
+    wolfden_dll_test::real_time_algorithm(&file.to_string_lossy(), type_name.ok_or_else(unnamed)?)
 }
 
 /// The code of a cluster's witness, with its private properties; `None` unless it is of a custom type.
 pub(crate) fn load_witness(folder: &Path, state: &ClusterState) -> Result<Option<Algorithm>, Error> {
-    let Some(resource) = cluster_sim::world::live_copy::custom_witness(state) else { return Ok(None) };
+    let Some(resource) = wolfden_sim::world::live_copy::custom_witness(state) else { return Ok(None) };
     let type_name = &resource.config.type_name;
     let library = state.hive.sz(&format!("ResourceTypes\\{type_name}"), "DllName").unwrap_or_default();
     let mut algorithm = load(folder, &library, Some(type_name))?;

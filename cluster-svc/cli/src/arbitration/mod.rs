@@ -1,4 +1,4 @@
-//! `cluster arbitration test`: the threads and files around [`cluster_sim::arbitration`].
+//! `cluster arbitration test`: the threads and files around [`wolfden_sim::arbitration`].
 
 pub(crate) mod library;
 mod text;
@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use anyhow::{Context, Result};
-use cluster_analysis::report::html;
-use cluster_sim::arbitration::sequence::Sequence;
-use cluster_sim::arbitration::{Algorithm, Calibration, Consequence, Error, Limits, Options, TestReport};
 use indicatif::ProgressBar;
 use serde::Serialize;
+use wolfden_analysis::report::html;
+use wolfden_sim::arbitration::sequence::Sequence;
+use wolfden_sim::arbitration::{Algorithm, Calibration, Consequence, Error, Limits, Options, TestReport};
 
 use crate::args::ArbitrationTest;
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};

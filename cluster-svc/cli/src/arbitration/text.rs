@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use cluster_sim::arbitration::{CONSEQUENCE_RUNS, Consequence, Coverage, Finding, Limits, MAX_DRIFT_PPM};
-use cluster_view::history::format_duration;
+use wolfden_sim::arbitration::{CONSEQUENCE_RUNS, Consequence, Coverage, Finding, Limits, MAX_DRIFT_PPM};
+use wolfden_view::history::format_duration;
 
 use super::Summary;
 use crate::args::ArbitrationTest;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::{Args, Subcommand, value_parser};
-use cluster_sim::arbitration::{self, MAX_DRIFT_PPM};
+use wolfden_sim::arbitration::{self, MAX_DRIFT_PPM};
 
 use super::Shard;
 
@@ -91,7 +91,7 @@ fn parse_property(text: &str) -> anyhow::Result<(String, String)> {
 
 /// A span as in a scenario. A number without a unit is in milliseconds.
 fn parse_pause(text: &str) -> anyhow::Result<u64> {
-    let ms = text.parse().ok().or_else(|| cluster_sim::scenario::parse_duration(text).map(|span| span.0));
+    let ms = text.parse().ok().or_else(|| wolfden_sim::scenario::parse_duration(text).map(|span| span.0));
     ms.filter(|ms| *ms <= MAX_PAUSE_MS).context("expected a duration of up to 1h, such as 500ms, 5s or 2min")
 }
 

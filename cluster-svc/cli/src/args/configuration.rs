@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use cluster_api::WindowsVersion;
+use wolfden_api::WindowsVersion;
 
 /// `cluster export`
 ///

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-pub use cluster_dll_test::LibraryTest;
 use resmon::protocol::GuardMode;
+pub use wolfden_dll_test::LibraryTest;
 
 /// `cluster dll`
 #[derive(Subcommand, Debug, Clone, PartialEq)]

@@ -9,14 +9,14 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::{Args, Parser, Subcommand};
-use cluster_api::WindowsVersion;
-use cluster_api::rpc::Kind;
-use cluster_engine::state::properties::{Profile, Timing};
-use cluster_lab::{MAX_DISKS, MAX_NODES};
-use cluster_view::admin_command::{AdminCommand, parse_wait_seconds};
+use wolfden_api::WindowsVersion;
+use wolfden_api::rpc::Kind;
+use wolfden_engine::state::properties::{Profile, Timing};
+use wolfden_lab::{MAX_DISKS, MAX_NODES};
+use wolfden_view::admin_command::{AdminCommand, parse_wait_seconds};
 
-use cluster_server::cmrp::ForeignClients;
-use cluster_server::rest::exposure::PublicUrl;
+use wolfden_server::cmrp::ForeignClients;
+use wolfden_server::rest::exposure::PublicUrl;
 
 mod arbitration;
 mod cluster_exe;
@@ -47,8 +47,8 @@ fn parse_listen_address(text: &str) -> Result<ListenAddress, &'static str> {
 #[cfg(test)]
 mod tests;
 
-pub use cluster_view::admin_command::WAIT_FOREVER;
-pub use cluster_view::admin_command::verbs::*;
+pub use wolfden_view::admin_command::WAIT_FOREVER;
+pub use wolfden_view::admin_command::verbs::*;
 
 pub use self::arbitration::{Arbitration, ArbitrationTest};
 pub use self::cluster_exe::Exe;
@@ -563,7 +563,7 @@ pub struct Up {
 
 /// A cluster's name is that of a computer, like a node's.
 fn parse_cluster_name(text: &str) -> anyhow::Result<String> {
-    ensure!(cluster_node::net::join::check_node_name(text).is_ok(), "use 1 to 15 letters, digits and hyphens");
+    ensure!(wolfden_node::net::join::check_node_name(text).is_ok(), "use 1 to 15 letters, digits and hyphens");
     Ok(text.to_owned())
 }
 
@@ -638,7 +638,7 @@ fn parse_node_prefix(text: &str) -> anyhow::Result<String> {
     Ok(text.to_owned())
 }
 
-pub use cluster_client::discovery::DEFAULT_PORT;
+pub use wolfden_client::discovery::DEFAULT_PORT;
 
 /// `cluster token`
 #[derive(Subcommand, Debug, Clone, PartialEq)]

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
-use cluster_api::WindowsVersion;
-use cluster_server::cmrp::ForeignClients;
-use cluster_server::startup::ClusterAddress;
+use wolfden_api::WindowsVersion;
+use wolfden_server::cmrp::ForeignClients;
+use wolfden_server::startup::ClusterAddress;
 
 use super::Folder;
 

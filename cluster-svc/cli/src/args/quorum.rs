@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use cluster_engine::quorum::{MAX_NODES, Model};
-use cluster_engine::state::properties::Timing;
+use wolfden_engine::quorum::{MAX_NODES, Model};
+use wolfden_engine::state::properties::Timing;
 
 use super::SetQuorum;
 
@@ -62,7 +62,7 @@ pub struct Examined {
     /// The Windows Server version to emulate (2012R2, 2016, 2019 or 2022). This option applies only when you specify a
     /// file or use --nodes
     #[arg(long, value_name = "VERSION")]
-    pub windows: Option<cluster_api::WindowsVersion>,
+    pub windows: Option<wolfden_api::WindowsVersion>,
     /// The heartbeat and arbitration timing. The `real` setting uses the same intervals as Windows. The `lab` setting
     /// uses much shorter intervals. This option applies when you specify a scenario or use --nodes
     #[arg(long, value_name = "real|lab")]

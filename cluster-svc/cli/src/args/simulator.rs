@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand};
-use cluster_analysis::study::availability::Rate;
-use cluster_analysis::study::parameters::Parameter;
-use cluster_api::Millis;
-use cluster_sim::storm::Kind;
+use wolfden_analysis::study::availability::Rate;
+use wolfden_analysis::study::parameters::Parameter;
+use wolfden_api::Millis;
+use wolfden_sim::storm::Kind;
 
 use super::Examined;
 
@@ -104,7 +104,7 @@ pub struct WhatIf {
     #[arg(value_name = "LINE", required_unless_present = "check")]
     pub lines: Vec<String>,
     /// The number of runs, each with its own seed [default: 20, or fewer for a large cluster]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(cluster_analysis::forecast::MAX_RUNS)))]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(wolfden_analysis::forecast::MAX_RUNS)))]
     pub runs: Option<u32>,
     /// Compare a saved forecast with what actually happened. To save a forecast, use --json. The exit code is 1 if the
     /// forecast was wrong

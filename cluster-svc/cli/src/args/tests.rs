@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use clap::error::ErrorKind;
-use cluster_server::cmrp::ForeignClients;
+use wolfden_server::cmrp::ForeignClients;
 
 use crate::args::{self, Cluster, Command, FaultTarget, Group, Lab, Node, Resource, SetQuorum, StartNode};
 use crate::error::{exit_code, state_not_reached, usage_error};
@@ -84,7 +84,7 @@ fn arguments_are_parsed() {
         &["node", "resume", "n1", "--failback", "immediate"],
         Command::Node(Node::Change(args::NodeChange::Resume {
             name: s("n1"),
-            failback: cluster_view::request::FailbackMode::Immediate,
+            failback: wolfden_view::request::FailbackMode::Immediate,
         })),
     );
     check(
@@ -233,7 +233,7 @@ fn exit_codes_are_the_win32_code_where_it_fits() {
 
 #[test]
 fn unknown_outcome_exits_with_124() {
-    use cluster_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
+    use wolfden_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
     run_async(async {
         let fake = FakeBackend::new();
         fake.drop_responses();

@@ -130,7 +130,7 @@ pub fn translate_cmdlet_switches(arguments: Vec<OsString>) -> Vec<OsString> {
         return arguments;
     }
     let translate_switch = |arg: OsString| {
-        let found = arg.to_str().and_then(|w| SWITCHES.iter().find(|(switch, _)| cluster_api::names::same(switch, w)));
+        let found = arg.to_str().and_then(|w| SWITCHES.iter().find(|(switch, _)| wolfden_api::names::same(switch, w)));
         found.map_or(arg, |(_, option)| OsString::from(option))
     };
     arguments.into_iter().map(translate_switch).collect()
@@ -139,13 +139,13 @@ pub fn translate_cmdlet_switches(arguments: Vec<OsString>) -> Vec<OsString> {
 const NO_OBJECT: &str = "Specify a command, for example `cluster /cluster:NAME group /status`.";
 
 fn current_noun(arg: &str) -> Option<&'static str> {
-    NOUNS.iter().find(|(old, _)| cluster_api::names::same(old, arg)).map(|(_, current)| *current)
+    NOUNS.iter().find(|(old, _)| wolfden_api::names::same(old, arg)).map(|(_, current)| *current)
 }
 
 /// The value of `/name:value`; the name is case-insensitive.
 fn strip_option<'a>(arg: &'a str, name: &str) -> Option<&'a str> {
     let (option, value) = arg.strip_prefix('/')?.split_once(':')?;
-    cluster_api::names::same(option, name).then_some(value)
+    wolfden_api::names::same(option, name).then_some(value)
 }
 
 /// The error message for a surplus argument: either an unknown verb or an unquoted name with spaces.
@@ -199,7 +199,7 @@ struct LegacyCommand<'a> {
 
 impl<'a> LegacyCommand<'a> {
     fn add_option(&mut self, option: &str, value: Option<&'a str>) -> Result<()> {
-        let is_option = |name| cluster_api::names::same(option, name);
+        let is_option = |name| wolfden_api::names::same(option, name);
         if is_option("?") || is_option("help") {
             self.wants_help = true;
             return Ok(());
@@ -259,8 +259,8 @@ impl<'a> LegacyCommand<'a> {
             }
             Translation::Switch { on, off, show } => match value {
                 None | Some("") => show,
-                Some(arg) if cluster_api::names::same(arg, "on") => on,
-                Some(arg) if cluster_api::names::same(arg, "off") => off,
+                Some(arg) if wolfden_api::names::same(arg, "on") => on,
+                Some(arg) if wolfden_api::names::same(arg, "off") => off,
                 Some(arg) => bail!("Expected on or off, but found '{arg}'."),
             },
             Translation::SetOrShow { set: sets, show } => {
@@ -391,10 +391,10 @@ fn translate_assignment(arg: &str) -> Result<String> {
     ];
     let (name, value) = arg.split_once('=').unwrap_or((arg, ""));
     if let Some((bare_value, kind)) = value.rsplit_once(':') {
-        if cluster_api::names::same(kind, "SECURITY") {
+        if wolfden_api::names::same(kind, "SECURITY") {
             bail!("Security descriptors cannot be given as text.");
         }
-        if let Some((_, current)) = TYPES.iter().find(|(old, _)| cluster_api::names::same(old, kind)) {
+        if let Some((_, current)) = TYPES.iter().find(|(old, _)| wolfden_api::names::same(old, kind)) {
             return Ok(format!("{name}:{current}={bare_value}"));
         }
     }

@@ -1,11 +1,11 @@
 //! The output format of cluster.exe. Scripts parse its columns, so commands in the old syntax use it (reference 10.1).
 
 use anyhow::Result;
-use cluster_api::rpc::Kind;
-use cluster_view::admin_command::assignments::is_query;
-use cluster_view::{Accepted, GroupView, InterfaceView, NetworkView, NodeView, ResourceView};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use wolfden_api::rpc::Kind;
+use wolfden_view::admin_command::assignments::is_query;
+use wolfden_view::{Accepted, GroupView, InterfaceView, NetworkView, NodeView, ResourceView};
 
 use crate::args::{
     Command, CommonVerb, Exe, Group, GroupChange, Interface, Network, Node, ObjectChange, Resource, ResourceChange,
@@ -66,7 +66,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
     }
     if let Command::Group(Group::List { node }) = command {
         let mut groups = session.client.groups().await?;
-        groups.retain(|g| node.as_ref().is_none_or(|node| cluster_api::names::same(&g.owner_node, node)));
+        groups.retain(|g| node.as_ref().is_none_or(|node| wolfden_api::names::same(&g.owner_node, node)));
         return Ok(Some(format!("{}{}", heading(Kind::Group, None), groups_table(&groups))));
     }
     if let Command::Resource(Resource::List { .. }) = command {
@@ -78,7 +78,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
     if let Command::Interface(Interface::List { node, network }) = command {
         let mut interfaces = session.client.interfaces().await?;
         let matches_filter =
-            |wanted: &Option<String>, actual: &str| wanted.as_ref().is_none_or(|w| cluster_api::names::same(w, actual));
+            |wanted: &Option<String>, actual: &str| wanted.as_ref().is_none_or(|w| wolfden_api::names::same(w, actual));
         interfaces
             .retain(|interface| matches_filter(node, &interface.node) && matches_filter(network, &interface.network));
         return Ok(Some(format!("{}{}", heading(Kind::NetInterface, None), interfaces_table(&interfaces))));

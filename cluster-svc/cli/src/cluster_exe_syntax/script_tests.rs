@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use expect_test::expect_file;
-use test_wait::holds_within_async;
+use wolfden_test_wait::holds_within_async;
 
 use super::example_lines::{Compatibility, LINES, LegacyLine};
 use crate::args::Cluster;
@@ -10,7 +10,7 @@ use crate::commands::tests::{CapturedOutput, run_lines};
 use crate::interface_coverage_tests::split_args;
 use crate::session::Session;
 use crate::{execute, to_current_syntax};
-use cluster_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
+use wolfden_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
 
 /// Maximum number of output lines recorded for each command.
 const MAX_LINES: usize = 10;

@@ -4,7 +4,7 @@
 
 use anyhow::Result;
 use clap_complete::Shell;
-use cluster_api::rpc::Kind;
+use wolfden_api::rpc::Kind;
 
 use crate::help_examples;
 use crate::output::escape;
@@ -111,7 +111,7 @@ mod tests {
 
     use super::*;
     use crate::commands::tests::run_lines;
-    use cluster_server::fake_cluster::FakeBackend;
+    use wolfden_server::fake_cluster::FakeBackend;
 
     #[test]
     fn completes_names_valid_at_the_cursor() {

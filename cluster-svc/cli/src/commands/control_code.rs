@@ -1,8 +1,8 @@
 //! A control code on the command line: its number, or its name.
 
 use anyhow::Result;
-use cluster_api::codes::control;
-use cluster_api::rpc::Kind;
+use wolfden_api::codes::control;
+use wolfden_api::rpc::Kind;
 
 use crate::error::usage_error;
 

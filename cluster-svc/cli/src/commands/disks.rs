@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_view::DiskView;
-use cluster_view::request::{NewDiskResource, NewSharedVolume};
-use cluster_view::states::ResourceState;
+use wolfden_view::DiskView;
+use wolfden_view::request::{NewDiskResource, NewSharedVolume};
+use wolfden_view::states::ResourceState;
 
 use crate::args::{Disk, DiskChange};
 use crate::output;

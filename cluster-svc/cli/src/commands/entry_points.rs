@@ -1,9 +1,9 @@
 //! `cluster resource call` and `cluster resource fault`.
 
 use anyhow::Result;
-use cluster_view::code_name;
-use cluster_view::request::{Locks, Offline};
-use cluster_view::trace::{EntryPointFault, FaultKind, HealthCheck};
+use wolfden_view::code_name;
+use wolfden_view::request::{Locks, Offline};
+use wolfden_view::trace::{EntryPointFault, FaultKind, HealthCheck};
 
 use crate::args::{CallableEntryPoint, InjectFault};
 use crate::error::usage_error;

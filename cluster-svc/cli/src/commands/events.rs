@@ -1,8 +1,8 @@
 //! `cluster events`.
 
 use anyhow::Result;
-use cluster_api::rpc::Kind;
-use cluster_view::{NoticeView, parse_level};
+use wolfden_api::rpc::Kind;
+use wolfden_view::{NoticeView, parse_level};
 
 use crate::args::Events;
 use crate::error::{is_no_response, usage_error};
@@ -80,7 +80,7 @@ fn matches_filter(options: &Events, notice: &NoticeView) -> bool {
         min_level.is_none_or(|min_level| parse_level(&notice.level).is_none_or(|level| level >= min_level));
     let subject = notice.subject.as_ref().map(|s| s.name.as_str());
     is_severe_enough
-        && options.subject.as_deref().is_none_or(|wanted| subject.is_some_and(|s| cluster_api::names::same(s, wanted)))
+        && options.subject.as_deref().is_none_or(|wanted| subject.is_some_and(|s| wolfden_api::names::same(s, wanted)))
 }
 
 fn print_notice(session: &Session, options: &Events, notice: &NoticeView) -> Result<()> {

@@ -1,11 +1,11 @@
 //! `cluster group`.
 
 use anyhow::Result;
-use cluster_api::codes::win32::ERROR_HOST_NODE_NOT_GROUP_OWNER;
-use cluster_api::rpc::Kind;
-use cluster_view::request::{Locks, NewGroup, Target};
-use cluster_view::states::{GroupState, ResourceState};
-use cluster_view::{Accepted, GroupView};
+use wolfden_api::codes::win32::ERROR_HOST_NODE_NOT_GROUP_OWNER;
+use wolfden_api::rpc::Kind;
+use wolfden_view::request::{Locks, NewGroup, Target};
+use wolfden_view::states::{GroupState, ResourceState};
+use wolfden_view::{Accepted, GroupView};
 
 use super::objects;
 use crate::args::{Group, GroupChange};
@@ -112,7 +112,7 @@ fn check_move(before: Option<&GroupView>, settled: &Accepted, node: Option<&str>
 }
 
 fn check_owner(settled: &Accepted, node: &str) -> Result<()> {
-    let elsewhere = settled.group.as_ref().filter(|group| !cluster_api::names::same(&group.owner_node, node));
+    let elsewhere = settled.group.as_ref().filter(|group| !wolfden_api::names::same(&group.owner_node, node));
     elsewhere.map_or(Ok(()), |group| Err(not_arrived(group, &format!("'{node}'"))))
 }
 
@@ -126,7 +126,7 @@ fn not_arrived(group: &GroupView, destination: &str) -> anyhow::Error {
 /// Lists all groups, or those that `node` owns.
 async fn list(session: &Session, node: Option<&str>) -> Result<()> {
     let mut groups = session.client.groups().await?;
-    groups.retain(|g| node.is_none_or(|n| cluster_api::names::same(&g.owner_node, n)));
+    groups.retain(|g| node.is_none_or(|n| wolfden_api::names::same(&g.owner_node, n)));
     let state_prefix = session.state_prefix().await?;
     session.print(&groups, || table(&groups, state_prefix))
 }
@@ -163,8 +163,8 @@ pub(crate) fn table(groups: &[GroupView], state_prefix: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::codes::win32::ERROR_RESMON_ONLINE_FAILED;
     use serde_json::json;
+    use wolfden_api::codes::win32::ERROR_RESMON_ONLINE_FAILED;
 
     use super::*;
     use crate::error::CliError;

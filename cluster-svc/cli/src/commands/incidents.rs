@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use cluster_api::Time;
-use cluster_api::names::same;
-use cluster_view::history::{History, Incident};
-use cluster_view::rfc3339;
+use wolfden_api::Time;
+use wolfden_api::names::same;
+use wolfden_view::history::{History, Incident};
+use wolfden_view::rfc3339;
 
 use crate::args::Events;
 use crate::error::is_no_response;

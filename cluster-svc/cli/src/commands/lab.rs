@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_api::codes::win32;
-use cluster_client::rest::Call;
-use cluster_lab::faults;
-use cluster_sim::fault::{Fault, ServiceFault};
-use cluster_view::admin_command::AdminCommand;
-use cluster_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches};
-use cluster_view::lab_client::{ClientOutage, ClientView};
+use wolfden_api::codes::win32;
+use wolfden_client::rest::Call;
+use wolfden_lab::faults;
+use wolfden_sim::fault::{Fault, ServiceFault};
+use wolfden_view::admin_command::AdminCommand;
+use wolfden_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches};
+use wolfden_view::lab_client::{ClientOutage, ClientView};
 
 use crate::args::{Lab, LabChange};
 use crate::error::invalid_usage;

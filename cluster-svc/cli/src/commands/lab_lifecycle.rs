@@ -6,13 +6,13 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_api::codes::win32;
-use cluster_client::discovery::state_folder;
-use cluster_lab::{DEFAULT_CLUSTER_NAME, LabOptions, LabRecord, Rebuild};
-use cluster_server::rest::exposure::Exposure;
-use cluster_view::lab::EndRequest;
 use serde_json::{Value, json};
+use wolfden_api::codes::win32;
+use wolfden_client::discovery::state_folder;
+use wolfden_lab::{DEFAULT_CLUSTER_NAME, LabOptions, LabRecord, Rebuild};
 use wolfden_os::{private_files, process_info};
+use wolfden_server::rest::exposure::Exposure;
+use wolfden_view::lab::EndRequest;
 
 use crate::args::{Common, Demo, LabSetup, Up, WAIT_FOREVER};
 use crate::error::{PathContext, state_not_reached, usage_error};
@@ -58,7 +58,7 @@ fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> 
     if setup.detach && !setup.is_background_process {
         return detach(is_json);
     }
-    Ok(cluster_lab::run(LabOptions {
+    Ok(wolfden_lab::run(LabOptions {
         cluster_name: setup.name,
         nodes: setup.nodes,
         node_names: setup.node_names,
@@ -84,7 +84,7 @@ fn detach(is_json: bool) -> Result<ExitCode> {
     let print = |line: &str| {
         let _ = if is_json { writeln!(std::io::stderr(), "{line}") } else { writeln!(std::io::stdout(), "{line}") };
     };
-    let Some(lab) = cluster_lab::start_detached(command, print)? else { return Ok(ExitCode::FAILURE) };
+    let Some(lab) = wolfden_lab::start_detached(command, print)? else { return Ok(ExitCode::FAILURE) };
     if is_json {
         output::write_text(&mut std::io::stdout(), &format!("{:#}\n", serde_json::to_value(lab)?))?;
     }
@@ -93,7 +93,7 @@ fn detach(is_json: bool) -> Result<ExitCode> {
 
 /// `cluster lab list`
 pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
-    let labs = cluster_lab::running_labs();
+    let labs = wolfden_lab::running_labs();
     let to_json = |lab: &LabRecord| json!({ "Name": lab.name, "Nodes": lab.nodes, "Url": lab.url, "ProcessId": lab.pid, "Directory": lab.dir });
     let row = |lab: &LabRecord| [lab.name.clone(), lab.nodes.join(", "), lab.url.clone(), lab.dir.clone()];
     let text = match (is_json, labs.is_empty()) {
@@ -106,9 +106,9 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
 
 /// Refuses `cluster down` unless it is certain which lab is meant.
 pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
-    let mut labs = cluster_lab::running_labs();
+    let mut labs = wolfden_lab::running_labs();
     let name = match common.endpoint.as_deref() {
-        Some(endpoint) if cluster_client::resolver::is_address(endpoint) => return Ok(()),
+        Some(endpoint) if wolfden_client::resolver::is_address(endpoint) => return Ok(()),
         name => name,
     };
     if let Some(name) = name {

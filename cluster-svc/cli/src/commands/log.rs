@@ -5,10 +5,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_api::Millis;
-use cluster_node::clock::Clock;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
+use wolfden_api::Millis;
+use wolfden_node::clock::Clock;
 
 use crate::args::Log;
 use crate::error::{PathContext, error_text, usage_error};
@@ -36,7 +36,7 @@ pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
         nodes.extend(
             lab.into_iter().flat_map(|lab| lab.nodes.into_iter().map(|node| node.name).chain(lab.evicted_nodes)),
         );
-        nodes = nodes.into_iter().find(|node| cluster_api::names::same(node, wanted)).into_iter().collect();
+        nodes = nodes.into_iter().find(|node| wolfden_api::names::same(node, wanted)).into_iter().collect();
         if nodes.is_empty() {
             return Err(usage_error(format!("There is no node '{wanted}'; see `cluster node list`.")));
         }
@@ -154,7 +154,7 @@ fn time_of(line: &str) -> Option<&str> {
 
 /// The time `minutes` ago, in the log's timestamp format (reference 10.3).
 fn timestamp_minutes_ago(minutes: u32) -> String {
-    cluster_node::log::format_timestamp(Clock::start().wall_time() - Millis::seconds(u64::from(minutes) * 60))
+    wolfden_node::log::format_timestamp(Clock::start().wall_time() - Millis::seconds(u64::from(minutes) * 60))
 }
 
 /// The log from the first line whose timestamp is not before `since`.

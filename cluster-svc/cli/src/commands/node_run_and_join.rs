@@ -12,14 +12,14 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_node::clock::Clock;
-use cluster_node::net::join::MAX_NAME_CHARS;
-use cluster_node::security::cluster_secret::SECRET_VARIABLE;
-use cluster_node::security::join_token::JoinToken;
-use cluster_node::store::backup;
-use cluster_node::store::identity::{Identity, IdentityError};
-use cluster_server::startup::join_token;
 use serde_json::json;
+use wolfden_node::clock::Clock;
+use wolfden_node::net::join::MAX_NAME_CHARS;
+use wolfden_node::security::cluster_secret::SECRET_VARIABLE;
+use wolfden_node::security::join_token::JoinToken;
+use wolfden_node::store::backup;
+use wolfden_node::store::identity::{Identity, IdentityError};
+use wolfden_server::startup::join_token;
 
 use crate::args::{BackUpNode, DEFAULT_PORT, Folder, JoinNode, Machine, NodeToken, Recovery, RestoreNode, RunNode};
 use crate::error::{output_closed, usage_error};
@@ -154,7 +154,7 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
     let RestoreNode { backup, overwrite, machine } = options;
     let dir = node_dir(&machine.folder)?;
     let source = backup::read_identity(backup)?;
-    if machine.name.as_ref().is_some_and(|name| !cluster_api::names::same(name, &source.name)) {
+    if machine.name.as_ref().is_some_and(|name| !wolfden_api::names::same(name, &source.name)) {
         return Err(usage_error(format!(
             "this is a backup of node '{}', which cannot be renamed; omit --name.",
             source.name
@@ -236,7 +236,7 @@ pub(super) fn node_dir(options: &Folder) -> Result<PathBuf> {
     if rustix::process::geteuid().is_root() {
         return Ok(SYSTEM_FOLDER.into());
     }
-    let state = cluster_client::discovery::state_folder();
+    let state = wolfden_client::discovery::state_folder();
     state.map(|state| state.join("node")).ok_or_else(|| usage_error("there is no home directory; add --dir FOLDER."))
 }
 

@@ -3,12 +3,12 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::codes::win32::{ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING};
-use cluster_api::rpc::Kind;
-use cluster_client::{rest, tls};
-use cluster_view::NodeView;
-use cluster_view::lab::{LabNodeView, StartSwitches};
-use cluster_view::request::{Pause, Resume};
+use wolfden_api::codes::win32::{ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING};
+use wolfden_api::rpc::Kind;
+use wolfden_client::{rest, tls};
+use wolfden_view::NodeView;
+use wolfden_view::lab::{LabNodeView, StartSwitches};
+use wolfden_view::request::{Pause, Resume};
 
 use super::objects;
 use crate::args::{Node, NodeChange, StartNode};

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use cluster_api::registry::ValueType;
-use cluster_api::rpc::Kind;
-use cluster_client::rest::Call;
-use cluster_view::admin_command::assignments::{self, is_query};
-use cluster_view::request::{Control, Dependencies, NewRule, NewSet, ObjectPatch, ResourceDetails};
-use cluster_view::{Accepted, InterfaceView, PropertyView};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use wolfden_api::registry::ValueType;
+use wolfden_api::rpc::Kind;
+use wolfden_client::rest::Call;
+use wolfden_view::admin_command::assignments::{self, is_query};
+use wolfden_view::request::{Control, Dependencies, NewRule, NewSet, ObjectPatch, ResourceDetails};
+use wolfden_view::{Accepted, InterfaceView, PropertyView};
 
 use super::control_code;
 use crate::args::{
@@ -89,7 +89,7 @@ pub(crate) async fn fetch_properties(
     wanted: &[String],
 ) -> Result<PropertiesByObject> {
     let own_name = |name: &String| {
-        let property = cluster_engine::state::properties::find(kind, name).filter(|_| scope == PropertyScope::Common);
+        let property = wolfden_engine::state::properties::find(kind, name).filter(|_| scope == PropertyScope::Common);
         property.map_or(name.as_str(), |property| property.name).to_owned()
     };
     let wanted: Vec<String> = wanted.iter().map(own_name).collect();
@@ -102,7 +102,7 @@ pub(crate) async fn fetch_properties(
         PropertyScope::Private => "parameters",
     };
     for (_, members) in &mut results {
-        let is_same_name = |member: &str, wanted: &String| cluster_api::names::same(member, wanted);
+        let is_same_name = |member: &str, wanted: &String| wolfden_api::names::same(member, wanted);
         if let Some(missing) =
             wanted.iter().find(|w| name != ALL_OBJECTS && !members.keys().any(|member| is_same_name(member, w)))
         {
@@ -338,7 +338,7 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
     };
     let mut interfaces = session.client.interfaces().await?;
     let matches_filter =
-        |wanted: &Option<String>, actual: &str| wanted.as_ref().is_none_or(|w| cluster_api::names::same(w, actual));
+        |wanted: &Option<String>, actual: &str| wanted.as_ref().is_none_or(|w| wolfden_api::names::same(w, actual));
     interfaces
         .retain(|interface| matches_filter(&node, &interface.node) && matches_filter(&network, &interface.network));
     let rows = interfaces.iter().map(|i| [i.name.clone(), i.node.clone(), i.network.clone(), i.state.clone()]);
@@ -361,7 +361,7 @@ pub(crate) async fn resolve_interface_name(session: &Session, verb: &mut CommonV
     let Some((node, network)) = name.split_once('/') else { return Ok(()) };
     let interfaces = session.client.interfaces().await?;
     let is_match = |interface: &&InterfaceView| {
-        cluster_api::names::same(&interface.node, node) && cluster_api::names::same(&interface.network, network)
+        wolfden_api::names::same(&interface.node, node) && wolfden_api::names::same(&interface.network, network)
     };
     if let Some(interface) = interfaces.iter().find(is_match) {
         *name = interface.name.clone();

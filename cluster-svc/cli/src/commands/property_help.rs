@@ -9,12 +9,12 @@ use anyhow::{Result, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use clap::CommandFactory;
-use cluster_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS;
-use cluster_api::codes::win32::ERROR_SUCCESS;
-use cluster_api::rpc::Kind;
-use cluster_view::request::Control;
 use resapi_sys_mock::property_list::{DESCRIBE_PROPERTY_TABLE, Description, Value};
 use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_api::rpc::Kind;
+use wolfden_view::request::Control;
 
 use crate::args::{Cluster, Common};
 use crate::error::error_text;

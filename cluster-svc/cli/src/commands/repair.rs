@@ -5,10 +5,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
-use cluster_node::store::identity::FILE_NAME;
-use cluster_node::store::repair::{RepairError, Salvage};
-use cluster_view::rfc3339;
 use serde_json::{Value, json};
+use wolfden_node::store::identity::FILE_NAME;
+use wolfden_node::store::repair::{RepairError, Salvage};
+use wolfden_view::rfc3339;
 
 use crate::args::Repair;
 use crate::error::{PathContext, output_closed, usage_error};
@@ -17,7 +17,7 @@ use crate::output::{self, escape};
 type NodeJournal = (PathBuf, Result<Salvage, RepairError>);
 
 pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Result<u8> {
-    if cluster_lab::is_running(&options.dir) {
+    if wolfden_lab::is_running(&options.dir) {
         bail!("{}: a lab is running in this folder; stop it first (Ctrl-C, or `cluster down`)", options.dir.display());
     }
     let folders = node_folders(&options.dir).with_path(&options.dir)?;
@@ -70,7 +70,7 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
     }
     // This reports a folder that is missing or unreadable.
     std::fs::read_dir(dir)?;
-    let mut folders = cluster_lab::node_folders(dir);
+    let mut folders = wolfden_lab::node_folders(dir);
     folders.retain(|folder| folder.join(FILE_NAME).exists() || folder.join("store").is_dir());
     if folders.is_empty() {
         bail!("no node was found; specify a lab folder (`cluster up --dir`) or a node folder");
@@ -82,7 +82,7 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
 fn take_source(journals: &mut Vec<NodeJournal>, node: Option<&str>) -> Result<Salvage> {
     let usable =
         journals.iter().enumerate().filter_map(|(position, (_, loaded))| Some((position, loaded.as_ref().ok()?)));
-    let matching = usable.filter(|(_, salvage)| node.is_none_or(|name| cluster_api::names::same(salvage.node(), name)));
+    let matching = usable.filter(|(_, salvage)| node.is_none_or(|name| wolfden_api::names::same(salvage.node(), name)));
     if let Some((position, _)) = matching.max_by_key(|(_, salvage)| salvage.recency()) {
         return Ok(journals.remove(position).1?);
     }
@@ -112,7 +112,7 @@ fn journal_summary((folder, loaded): &NodeJournal) -> Value {
     }
 }
 
-fn format_report(nodes: &[Value], source: &str, entries: &[cluster_node::store::repair::ReplayedEntry]) -> String {
+fn format_report(nodes: &[Value], source: &str, entries: &[wolfden_node::store::repair::ReplayedEntry]) -> String {
     const COLUMNS: [&str; 4] = ["Node", "Snapshot", "LastUsable", "Damage"];
     let nodes =
         output::table(&COLUMNS, nodes.iter().map(|node| COLUMNS.map(|column| output::format_value(&node[column]))));

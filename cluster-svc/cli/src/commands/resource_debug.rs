@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use cluster_api::codes::win32::ERROR_RESOURCE_NOT_AVAILABLE;
 use object::Object;
 use serde_json::json;
+use wolfden_api::codes::win32::ERROR_RESOURCE_NOT_AVAILABLE;
 
 use crate::error::state_not_reached;
 use crate::session::Session;
@@ -45,10 +45,10 @@ fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool) -> String {
 /// image base. `None` for a native library, which gdb finds by itself.
 fn add_symbol_file_command(maps: &str, dll_name: &str) -> Option<String> {
     let name =
-        dll_name.rsplit(['/', '\\']).next().filter(|_| cluster_node::wine::host_selection::is_windows_dll(dll_name))?;
+        dll_name.rsplit(['/', '\\']).next().filter(|_| wolfden_node::wine::host_selection::is_windows_dll(dll_name))?;
     let (base, path) = maps.lines().find_map(|line| {
         let path = line.get(line.find('/')?..)?;
-        let is_match = cluster_api::names::same(Path::new(path).file_name()?.to_str()?, name);
+        let is_match = wolfden_api::names::same(Path::new(path).file_name()?.to_str()?, name);
         let base = line.split_once('-').filter(|_| is_match)?.0;
         Some((u64::from_str_radix(base, 16).ok()?, path))
     })?;

@@ -3,15 +3,15 @@
 use anyhow::Result;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use cluster_api::Refusal;
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE};
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_SUCCESS};
-use cluster_api::rpc::Kind;
-use cluster_client::rest;
-use cluster_view::admin_command::assignments;
-use cluster_view::request::{Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup};
-use cluster_view::{RefusalView, ResourceView};
 use serde_json::json;
+use wolfden_api::Refusal;
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE};
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::rpc::Kind;
+use wolfden_client::rest;
+use wolfden_view::admin_command::assignments;
+use wolfden_view::request::{Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup};
+use wolfden_view::{RefusalView, ResourceView};
 
 use super::{entry_points, objects, resource_debug, trace};
 use crate::args::{Resource, ResourceChange, SwitchArg};
@@ -96,7 +96,7 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
 
 async fn list(session: &Session, group: Option<&str>) -> Result<()> {
     let mut resources = session.client.resources().await?;
-    resources.retain(|r| group.is_none_or(|g| cluster_api::names::same(&r.owner_group, g)));
+    resources.retain(|r| group.is_none_or(|g| wolfden_api::names::same(&r.owner_group, g)));
     let state_prefix = session.state_prefix().await?;
     session.print(&resources, || table(&resources, state_prefix))
 }

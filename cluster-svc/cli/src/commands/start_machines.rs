@@ -1,6 +1,6 @@
 //! `cluster start` and `cluster node start` on a machine of a cluster. In a lab, the lab starts the services.
 //!
-//! Each member is asked at its node port (`cluster_node::net::start_request`). Where no process is left to answer, only
+//! Each member is asked at its node port (`wolfden_node::net::start_request`). Where no process is left to answer, only
 //! systemd on that machine can start one.
 
 use std::io;
@@ -9,12 +9,12 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use cluster_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP, ERROR_IO_PENDING};
-use cluster_node::net::start_request::{self, StartMode, StartOutcome, StartRequest};
-use cluster_node::store::identity::Identity;
-use cluster_view::states::NodeState;
 use futures_util::future::join_all;
 use serde_json::json;
+use wolfden_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP, ERROR_IO_PENDING};
+use wolfden_node::net::start_request::{self, StartMode, StartOutcome, StartRequest};
+use wolfden_node::store::identity::Identity;
+use wolfden_view::states::NodeState;
 
 use super::node_run_and_join::{SYSTEM_FOLDER, load_identity, node_dir};
 use crate::args::{Common, Folder, StartNode};
@@ -50,7 +50,7 @@ impl LocalNode {
             let missing = || usage_error(format!("{} contains no node; specify a node folder.", dir.display()));
             return Ok(Some(LocalNode { dir: dir.clone(), identity: load_identity(dir)?.ok_or_else(missing)? }));
         }
-        let is_for_other_cluster = common.endpoint.is_some() || !cluster_lab::running_labs().is_empty();
+        let is_for_other_cluster = common.endpoint.is_some() || !wolfden_lab::running_labs().is_empty();
         let Some(dir) = node_dir(folder).ok().filter(|_| !is_for_other_cluster) else { return Ok(None) };
         Ok(load_identity(&dir)?.map(|identity| LocalNode { dir, identity }))
     }

@@ -1,8 +1,8 @@
 //! `cluster status`: everything on one screen.
 
 use anyhow::Result;
-use cluster_view::{ClusterView, GroupView, NodeView, ResourceView};
 use serde_json::json;
+use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
 use crate::output;
 use crate::session::Session;
@@ -94,7 +94,7 @@ fn format_groups(groups: &[String]) -> String {
 /// Orders names whatever their case, and `Load 9` before `Load 10`.
 fn sort_key(name: &str) -> (String, usize, String) {
     let stem = name.trim_end_matches(|character: char| character.is_ascii_digit());
-    (cluster_api::names::fold(stem), name.len() - stem.len(), name.to_owned())
+    (wolfden_api::names::fold(stem), name.len() - stem.len(), name.to_owned())
 }
 
 fn groups_table(groups: &[GroupView], resources: &[ResourceView], state: impl Fn(&str) -> String) -> String {

@@ -6,10 +6,10 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_node::clock::Clock;
-use cluster_view::history::History;
-use cluster_view::{Snapshot, rfc3339};
 use tokio::signal::unix::{SignalKind, signal};
+use wolfden_node::clock::Clock;
+use wolfden_view::history::History;
+use wolfden_view::{Snapshot, rfc3339};
 
 use super::{incidents, status};
 use crate::error::is_no_response;

@@ -5,9 +5,9 @@ use std::io::Write;
 use std::rc::Rc;
 
 use clap::Parser;
-use cluster_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
 use expect_test::{Expect, expect};
-use test_wait::holds_within;
+use wolfden_server::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async};
+use wolfden_test_wait::holds_within;
 
 use crate::args::Cluster;
 use crate::error::{error_text, exit_code};

@@ -8,12 +8,12 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use cluster_client::resolver::Destination;
-use cluster_client::{rest, tls};
-use cluster_server::rest::auth::{READ_ONLY_TOKENS_KEY, token_digest};
-use cluster_view::RegistryValue;
-use cluster_view::request::Rotation;
 use serde_json::json;
+use wolfden_client::resolver::Destination;
+use wolfden_client::{rest, tls};
+use wolfden_server::rest::auth::{READ_ONLY_TOKENS_KEY, token_digest};
+use wolfden_view::RegistryValue;
+use wolfden_view::request::Rotation;
 
 use crate::args::Token;
 use crate::error::usage_error;
@@ -55,7 +55,7 @@ pub(crate) async fn run(session: &Session, is_for_curl: bool, verb: Option<Token
 /// Prints what `curl --config` reads: the token, and the key that the server must have. curl checks a pinned key even
 /// with `insecure`, which only switches off its list of public authorities.
 fn print_curl_configuration(session: &Session) -> Result<()> {
-    let (connection, token) = cluster_client::token::connect(session.client.url(), HANDSHAKE_TIMEOUT)?;
+    let (connection, token) = wolfden_client::token::connect(session.client.url(), HANDSHAKE_TIMEOUT)?;
     let key = BASE64.encode(connection.server_key_digest().context("the node did not present a certificate")?);
     session.print_raw(&format!(
         "proto = \"=https\"\ninsecure\npinnedpubkey = \"sha256//{key}\"\nheader = \"Authorization: Bearer {token}\"\n"
@@ -103,7 +103,7 @@ async fn create(session: &Session, name: &str) -> Result<()> {
     // It names the cluster's certificate authority, like the owner's.
     let authority = tls::token_fingerprint(session.client.token()).unwrap_or_default();
     let token = tls::format_token(authority, &wolfden_os::random::token());
-    let value = RegistryValue::new(name, &cluster_api::registry::Value::sz(&token_digest(&token)));
+    let value = RegistryValue::new(name, &wolfden_api::registry::Value::sz(&token_digest(&token)));
     session.client.set_registry_values(READ_ONLY_TOKENS_KEY, vec![value]).await?;
     print_token(session, &token)
 }
@@ -120,7 +120,7 @@ async fn token_names(session: &Session) -> Result<Vec<String>> {
     match session.client.registry_key(READ_ONLY_TOKENS_KEY).await {
         Ok(key) => Ok(key.values.into_iter().map(|value| value.name).collect()),
         // The key is created with the first token.
-        Err(rest::Error::Refused(refusal)) if refusal.code == cluster_api::codes::win32::ERROR_FILE_NOT_FOUND => {
+        Err(rest::Error::Refused(refusal)) if refusal.code == wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND => {
             Ok(Vec::new())
         }
         Err(error) => Err(error.into()),

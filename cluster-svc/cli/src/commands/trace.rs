@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_api::Time;
-use cluster_api::codes::win32::ERROR_RESOURCE_NOT_FOUND;
-use cluster_client::rest;
-use cluster_view::rfc3339;
-use cluster_view::trace::{TraceRecordKind, TraceRecordView, TraceView};
 use serde_json::json;
 use tokio::time::timeout;
+use wolfden_api::Time;
+use wolfden_api::codes::win32::ERROR_RESOURCE_NOT_FOUND;
+use wolfden_client::rest;
+use wolfden_view::rfc3339;
+use wolfden_view::trace::{TraceRecordKind, TraceRecordView, TraceView};
 
 use crate::args::Trace;
 use crate::error::PathContext;

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Result, anyhow};
-use cluster_analysis::forecast::{self, Forecast, Question, VerdictKind};
+use wolfden_analysis::forecast::{self, Forecast, Question, VerdictKind};
 
 use crate::args::{Common, WhatIf};
 use crate::error::{PathContext, into_usage_error, usage_error};

@@ -1,9 +1,9 @@
 //! `cluster dll findings`, `guard` and `verifier`: rule violations by resource libraries, and how closely they are watched.
 
 use anyhow::Result;
-use cluster_view::{FindingView, RegistryValue};
 use resmon::protocol::{GuardMode, VERIFIER_VALUE};
 use serde_json::json;
+use wolfden_view::{FindingView, RegistryValue};
 
 use crate::args::{GuardArgs, VerifierArgs};
 use crate::commands::registry::normalize_key_path;
@@ -35,13 +35,13 @@ pub(crate) async fn guard(session: &Session, options: &GuardArgs) -> Result<()> 
     let path = normalize_key_path(&format!("ResourceTypes\\{name}"));
     let Some(mode) = options.mode else {
         let key = session.client.registry_key(&path).await?;
-        let value = key.values.iter().find(|value| cluster_api::names::same(&value.name, CALL_GUARD_VALUE));
+        let value = key.values.iter().find(|value| wolfden_api::names::same(&value.name, CALL_GUARD_VALUE));
         let mode = value.and_then(|value| GuardMode::parse(value.value.as_str()?)).unwrap_or(GuardMode::Warn);
         return session.print(&json!({ "ResourceType": name, "CallGuard": mode.as_str() }), || {
             format!("CallGuard of '{name}' is {}.\n", mode.as_str())
         });
     };
-    let value = RegistryValue::new(CALL_GUARD_VALUE, &cluster_api::registry::Value::sz(mode.to_mode().as_str()));
+    let value = RegistryValue::new(CALL_GUARD_VALUE, &wolfden_api::registry::Value::sz(mode.to_mode().as_str()));
     session.change(session.client.set_registry_values(&path, vec![value])).await
 }
 
@@ -56,13 +56,13 @@ pub(crate) async fn verifier(session: &Session, options: &VerifierArgs) -> Resul
     let path = normalize_key_path(&format!("ResourceTypes\\{name}"));
     let Some(state) = &options.state else {
         let key = session.client.registry_key(&path).await?;
-        let value = key.values.iter().find(|value| cluster_api::names::same(&value.name, VERIFIER_VALUE));
+        let value = key.values.iter().find(|value| wolfden_api::names::same(&value.name, VERIFIER_VALUE));
         let is_on = value.and_then(|value| value.value.as_u64()).is_some_and(|number| number != 0);
         return session.print(&json!({ "ResourceType": name, "Verifier": is_on }), || {
             format!("The verifier is {} for '{name}'.\n", if is_on { "on" } else { "off" })
         });
     };
-    let value = RegistryValue::new(VERIFIER_VALUE, &cluster_api::registry::Value::dword((state == "on").into()));
+    let value = RegistryValue::new(VERIFIER_VALUE, &wolfden_api::registry::Value::dword((state == "on").into()));
     session.change(session.client.set_registry_values(&path, vec![value])).await
 }
 

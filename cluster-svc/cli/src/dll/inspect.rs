@@ -9,14 +9,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
-use cluster_api::codes::win32::ERROR_SUCCESS;
-use cluster_dll_test::{Harness, Hosting, resolve_library_path};
-use cluster_node::wine::host_selection::is_windows_dll;
-use cluster_node::wine::standalone_session::StandaloneSession;
-use cluster_view::code_name;
 use resmon::protocol::{DelayedImport, InspectedType, LibraryInspection, VersionNegotiation};
 use serde_json::{Value, json};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_dll_test::{Harness, Hosting, resolve_library_path};
+use wolfden_node::wine::host_selection::is_windows_dll;
+use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_view::code_name;
 
 use super::library_info::LibraryInfo;
 use crate::args::Inspect;
@@ -66,7 +66,7 @@ fn inspect_in_monitor(dll_name: &str, options: &Inspect, bytes: &[u8]) -> Result
     names.extend(super::library_info::find_strings(bytes).into_iter().filter(|text| !options.types.contains(text)));
     let dir = ScratchDir::for_programs("wolfden-dll-inspect-").context("cannot create a folder")?;
     let wine = is_windows_dll(dll_name).then(|| StandaloneSession::start(dll_name)).transpose()?;
-    let preload = cluster_dll_test::sanitizer_runtime(Path::new(dll_name))?;
+    let preload = wolfden_dll_test::sanitizer_runtime(Path::new(dll_name))?;
     // Must outlive the monitor: dropping it ends the Wine session.
     let hosting = Hosting { wine: wine.map(Arc::new), preload };
     let mut harness = Harness::start(dir.path(), &hosting)?;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use clusres::{Availability, ScriptInspection, ScriptUse};
-use cluster_node::wine::standalone_session::StandaloneSession;
 use serde_json::{Value, json};
+use wolfden_node::wine::standalone_session::StandaloneSession;
 
 /// Inspects a script in a Wine session of its own. Returns the report, and whether nothing speaks against the script.
 ///

@@ -46,7 +46,7 @@ pub(super) fn format_list(object: &Value) -> String {
             format!("{name:<width$} : {}\n", lines.join(&format!("\n{:width$}   ", "")))
         }
         Value::Number(ms) if name == "RestartAt" || name == "RetryAt" => {
-            format!("{name:<width$} : in {}\n", cluster_api::Millis(ms.as_u64().unwrap_or(0)).to_text())
+            format!("{name:<width$} : in {}\n", wolfden_api::Millis(ms.as_u64().unwrap_or(0)).to_text())
         }
         value => format!("{name:<width$} : {}\n", format_value(value)).trim_end().to_owned() + "\n",
     };

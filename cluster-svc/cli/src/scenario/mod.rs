@@ -1,8 +1,8 @@
 //! `cluster scenario`: runs scenarios in the simulator, or with `--real` in a lab of real processes that is started for
 //! them. No cluster is needed.
 //!
-//! Files are read and written here; the simulator interprets them and formats the results ([`cluster_sim::scenario`],
-//! [`cluster_analysis::report`]).
+//! Files are read and written here; the simulator interprets them and formats the results ([`wolfden_sim::scenario`],
+//! [`wolfden_analysis::report`]).
 
 mod real_processes;
 
@@ -11,9 +11,9 @@ use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use cluster_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios};
-use cluster_server::rest::page_text;
-use cluster_sim::scenario::{self, Failure, MAX_SCENARIO_BYTES, Report, Verdict, golden};
+use wolfden_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios};
+use wolfden_server::rest::page_text;
+use wolfden_sim::scenario::{self, Failure, MAX_SCENARIO_BYTES, Report, Verdict, golden};
 
 use self::real_processes::{RealOptions, run_real, unsupported_steps};
 use super::args::{Run, Scenario};
@@ -122,7 +122,7 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
     if let Some(path) = script.custom_witness_mut().and_then(|witness| witness.library.as_mut()) {
         *path = library::locate(file.parent().unwrap_or(file), path);
     }
-    let library = cluster_lab::find_built_library(STAND_IN_LIBRARY).ok_or_else(|| {
+    let library = wolfden_lab::find_built_library(STAND_IN_LIBRARY).ok_or_else(|| {
         usage_error(format!(
             "the library {STAND_IN_LIBRARY} was not found next to this executable; build it with `cargo build -p \
              stand-in`"

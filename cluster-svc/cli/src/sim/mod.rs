@@ -11,10 +11,10 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_analysis::history_check;
-use cluster_analysis::report::storms;
-use cluster_sim::Sabotage;
-use cluster_sim::storm::{self, Settings};
+use wolfden_analysis::history_check;
+use wolfden_analysis::report::storms;
+use wolfden_sim::Sabotage;
+use wolfden_sim::storm::{self, Settings};
 
 pub(crate) use self::progress_bar::Progress;
 use super::args::Sim;

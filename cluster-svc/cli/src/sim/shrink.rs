@@ -3,8 +3,8 @@
 use std::io::Write;
 
 use anyhow::Result;
-use cluster_sim::Sabotage;
-use cluster_sim::storm::{Settings, scenario_export, shrink};
+use wolfden_sim::Sabotage;
+use wolfden_sim::storm::{Settings, scenario_export, shrink};
 
 use super::EXIT_FAILED;
 use super::progress_bar::Progress;

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use anyhow::Result;
-use cluster_sim::storm::benchmark;
+use wolfden_sim::storm::benchmark;
 
 use super::{EXIT_FAILED, cpu_time, random_seed};
 use crate::args::Sim;

@@ -13,11 +13,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Result, bail};
-use cluster_analysis::report;
-use cluster_analysis::study::advice::Limits;
-use cluster_analysis::study::{Row, Seeds, Setting, Study, StudyError, Summary, availability, heartbeats};
-use cluster_api::Millis;
-use cluster_engine::state::properties::Timing;
+use wolfden_analysis::report;
+use wolfden_analysis::study::advice::Limits;
+use wolfden_analysis::study::{Row, Seeds, Setting, Study, StudyError, Summary, availability, heartbeats};
+use wolfden_api::Millis;
+use wolfden_engine::state::properties::Timing;
 
 use self::row_files::ResultFiles;
 use self::workers::Workers;

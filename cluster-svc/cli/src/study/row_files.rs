@@ -10,8 +10,8 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result};
 use clusreg::VecSet;
-use cluster_analysis::report;
-use cluster_analysis::study::{GroupResult, Row, Setting, Summary};
+use wolfden_analysis::report;
+use wolfden_analysis::study::{GroupResult, Row, Setting, Summary};
 
 use crate::args::StudyOutputs;
 use crate::error::PathContext;

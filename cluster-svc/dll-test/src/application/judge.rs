@@ -6,10 +6,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use cluster_api::call::{EntryPoint, Status};
 use resmon::protocol::CALL_IS_ALIVE;
-use resmon_verifier::protocol::{Finding, Stack};
-use resmon_verifier::rules::Rule;
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_verifier::protocol::{Finding, Stack};
+use wolfden_verifier::rules::Rule;
 
 use super::survey::listens;
 use super::trial::{Bench, SHORT_DELAY};

@@ -5,9 +5,9 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use cluster_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET;
-use cluster_api::registry::{self, Batch};
 use resapi_sys_mock::property_list::{Description, Value};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET;
+use wolfden_api::registry::{self, Batch};
 
 use super::Moment;
 use super::trial::Bench;

@@ -1,8 +1,8 @@
 //! A second node opens, terminates and closes the resource while the first node runs it.
 
 use anyhow::Context;
-use resmon_verifier::protocol::{Command, Fault, Finding, Signal};
-use resmon_verifier::rules::Rule;
+use wolfden_verifier::protocol::{Command, Fault, Finding, Signal};
+use wolfden_verifier::rules::Rule;
 
 use super::survey::Application;
 use crate::CaseResult;

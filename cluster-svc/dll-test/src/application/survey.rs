@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use resmon_verifier::protocol::{Kind, Process};
+use wolfden_verifier::protocol::{Kind, Process};
 
 use crate::fixture::CaseFixture;
 use crate::instrumentation::count;

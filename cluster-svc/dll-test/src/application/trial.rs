@@ -5,11 +5,11 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use cluster_api::Millis;
-use cluster_api::call::{EntryPoint, Status, Timing};
 use resmon::protocol::CALL_IS_ALIVE;
-use resmon_verifier::protocol::{Command, Fault, Signal};
-use resmon_verifier::rules::Rule;
+use wolfden_api::Millis;
+use wolfden_api::call::{EntryPoint, Status, Timing};
+use wolfden_verifier::protocol::{Command, Fault, Signal};
+use wolfden_verifier::rules::Rule;
 
 use super::judge::{PATIENCE, SHORT_LIMIT};
 use super::limits::Limit;

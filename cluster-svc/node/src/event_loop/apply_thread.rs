@@ -3,8 +3,8 @@
 use std::io;
 use std::sync::mpsc::{Sender, channel};
 
-use cluster_engine::{ApplyJob, Engine, PreparedEntries};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+use wolfden_engine::{ApplyJob, Engine, PreparedEntries};
 
 /// As much as the main thread has, which applies the same entries after a restart.
 const STACK_BYTES: usize = 8 << 20;

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use cluster_api::codes::win32;
-use cluster_api::{Refusal, RequestError};
-use cluster_engine::Event;
-use cluster_engine::state::{ClusterState, Command, CommandOutput};
 use resmon::protocol::{RequestId, ToMonitor};
-use resmon_client::registry_calls;
 use tokio::sync::{mpsc, oneshot};
+use wolfden_api::codes::win32;
+use wolfden_api::{Refusal, RequestError};
+use wolfden_engine::Event;
+use wolfden_engine::state::{ClusterState, Command, CommandOutput};
+use wolfden_resmon_client::registry_calls;
 
 use super::shared_volumes::VolumeRename;
 use super::{Input, Node, Phase};

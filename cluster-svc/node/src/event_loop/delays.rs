@@ -1,8 +1,8 @@
 //! Notices when the service wakes up late or its disk is slow, so that the log and the history can name that as a cause.
 
-use cluster_api::{Millis, Time};
-use cluster_engine::Event;
-use cluster_view::history::Delay;
+use wolfden_api::{Millis, Time};
+use wolfden_engine::Event;
+use wolfden_view::history::Delay;
 
 use super::Node;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::{Guid, NodeId, Refusal, RequestError, Time};
-use cluster_engine::Engine;
-use cluster_engine::PeerMessage;
-use cluster_engine::state::{Command, CommandOutput};
 use resmon::protocol::{FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::oneshot;
+use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
+use wolfden_engine::Engine;
+use wolfden_engine::PeerMessage;
+use wolfden_engine::state::{Command, CommandOutput};
 
 use crate::monitors::ControlResult;
 use crate::monitors::process::MonitorEvent;

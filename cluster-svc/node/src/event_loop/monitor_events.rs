@@ -3,21 +3,21 @@
 use std::sync::Arc;
 
 use clusres::storage::cloud_reservation::ACCESS_RESERVATION;
-use cluster_api::call::{Cause, Status, StatusDetails};
-use cluster_api::codes::control::{CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON};
-use cluster_api::registry::{Batch, Value};
-use cluster_api::{Guid, Level, Operation, Refusal};
-use cluster_engine::Event;
-use cluster_engine::state::policy::characteristics;
-use cluster_engine::state::{NodeCommand, Update};
 use resmon::call_record::InterruptedCall;
 use resmon::protocol::{
     ControlReply, FaultChange, FromMonitor, GuardMode, LogComponent, RegistryCall, RequestId, ToMonitor,
 };
-use resmon_client::cluster_queries::{self, QueryAction};
-use resmon_client::registry_calls::{self, RegistryAction};
-use resmon_client::{EngineInput, engine_input, log_text};
 use tokio::sync::oneshot;
+use wolfden_api::call::{Cause, Status, StatusDetails};
+use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON};
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Level, Operation, Refusal};
+use wolfden_engine::Event;
+use wolfden_engine::state::policy::characteristics;
+use wolfden_engine::state::{NodeCommand, Update};
+use wolfden_resmon_client::cluster_queries::{self, QueryAction};
+use wolfden_resmon_client::registry_calls::{self, RegistryAction};
+use wolfden_resmon_client::{EngineInput, engine_input, log_text};
 
 use super::client_requests::ReplyTo;
 use super::input::Input;
@@ -301,7 +301,7 @@ impl Node {
                     let mut resources = state.resources.iter().filter(|(_, r)| r.config.type_name == name);
                     let host = resources.find_map(|(id, _)| self.parts.monitors.host_of(*id));
                     let dll_name =
-                        state.types.get(&cluster_api::names::fold(&name)).map(|entry| entry.config.dll_name.clone());
+                        state.types.get(&wolfden_api::names::fold(&name)).map(|entry| entry.config.dll_name.clone());
                     if let (Some(host), Some(dll_name)) = (host, dll_name) {
                         self.parts.monitors.notify_type(host, ResourceTypeRef { name, dll_name }, code, input);
                     }
@@ -351,7 +351,7 @@ impl Node {
         let entry = state
             .resources
             .get(&resource)
-            .and_then(|resource| state.types.get(&cluster_api::names::fold(&resource.config.type_name)));
+            .and_then(|resource| state.types.get(&wolfden_api::names::fold(&resource.config.type_name)));
         entry.map_or_else(Default::default, |entry| (entry.config.name.clone(), entry.config.dll_name.clone()))
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use cluster_api::{Guid, Millis, Time};
+use wolfden_api::{Guid, Millis, Time};
 
 const MAX_STARTING: usize = 64;
 

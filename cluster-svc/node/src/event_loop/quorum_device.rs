@@ -1,11 +1,11 @@
 //! Quorum device events: output of the witness thread, and the resource library's reports during arbitration.
 
-use cluster_api::call::{EntryPoint, Status};
-use cluster_api::codes::win32;
-use cluster_api::{Guid, Level, Refusal};
-use cluster_engine::{Activity, ArbitrationStep, Component, Event, Notice, Subject};
 use resmon::protocol::{RegistryResponse, RequestId, ToMonitor};
-use resmon_client::EngineInput;
+use wolfden_api::call::{EntryPoint, Status};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Level, Refusal};
+use wolfden_engine::{Activity, ArbitrationStep, Component, Event, Notice, Subject};
+use wolfden_resmon_client::EngineInput;
 
 use super::{Input, Node};
 use crate::arbitration_record::{self, ArbitrationEvent};

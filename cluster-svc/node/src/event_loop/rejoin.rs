@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use cluster_api::NodeId;
-use cluster_api::codes::events::TWO_PARTITIONS_HAVE_QUORUM;
-use cluster_engine::state::NodeState;
-use cluster_engine::{Lineage, Notice};
+use wolfden_api::NodeId;
+use wolfden_api::codes::events::TWO_PARTITIONS_HAVE_QUORUM;
+use wolfden_engine::state::NodeState;
+use wolfden_engine::{Lineage, Notice};
 
 use super::{Node, Phase, Rejoin};
 use crate::log::notice_history::MAX_HISTORY_NOTICES;

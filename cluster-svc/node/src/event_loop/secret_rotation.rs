@@ -1,8 +1,8 @@
 //! This node's part in rotating the cluster secret ([`crate::security::secret_rotation`]).
 
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
 use tokio::sync::oneshot;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
 
 use super::Node;
 use crate::security::cluster_secret::Secret;

@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 
 use clusres::storage::device::{self, DiskSelector, StoragePath};
 use clusres::storage::shared_volumes::{self, VolumeLinks, Volumes};
-use cluster_api::object::Object;
-use cluster_api::{Guid, Level, Operation, RequestError, Time};
-use cluster_engine::state::NodeState;
-use cluster_engine::{Component, Engine, Event, Notice};
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Level, Operation, RequestError, Time};
+use wolfden_engine::state::NodeState;
+use wolfden_engine::{Component, Engine, Event, Notice};
 
 use super::Node;
 use super::client_requests::ReplyTo;

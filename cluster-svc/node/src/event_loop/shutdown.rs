@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cluster_engine::Event;
+use wolfden_engine::Event;
 
 use super::{Node, NodeError, NodeExit, Phase};
 

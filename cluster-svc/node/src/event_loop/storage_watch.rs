@@ -6,10 +6,10 @@
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
-use cluster_api::{Level, NodeId};
-use cluster_engine::replica::VoterId;
-use cluster_engine::{Component, DeviceRecord, Event, Notice, Reach, ReachReport, ReachReports};
 use tokio::sync::mpsc;
+use wolfden_api::{Level, NodeId};
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::{Component, DeviceRecord, Event, Notice, Reach, ReachReport, ReachReports};
 
 use super::shared_volumes::VolumeRename;
 use super::{Input, Node};
@@ -262,7 +262,7 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::Time;
+    use wolfden_api::Time;
 
     use super::*;
 

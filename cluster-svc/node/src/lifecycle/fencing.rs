@@ -381,7 +381,10 @@ mod tests {
         drop(service_lock);
         let path = lock.path.clone();
         // Wait for both `sleep` processes; the shell may exec the second one.
-        assert!(test_wait::holds_within_async(Duration::from_secs(60), async || lock_holders(&path).len() >= 2).await);
+        assert!(
+            wolfden_test_wait::holds_within_async(Duration::from_secs(60), async || lock_holders(&path).len() >= 2)
+                .await
+        );
         child.kill().expect("child process");
         child.wait().expect("child process");
         assert!(!is_free_within(&path, Duration::ZERO).await.expect("exists"));

@@ -7,15 +7,15 @@ use std::sync::Arc;
 
 use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
-use cluster_api::{Guid, NodeId, Time};
-use cluster_client::tls::SCHEME;
-use cluster_engine::replica::{ReplicaError, StoredState};
-use cluster_engine::state::policy::characteristics;
-use cluster_engine::state::{CoreSpec, FormSpec, FormType};
-use cluster_engine::{Engine, EngineConfig, Lineage};
 use resmon::wine_session::SERVICE_LOCK;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_client::tls::SCHEME;
+use wolfden_engine::replica::{ReplicaError, StoredState};
+use wolfden_engine::state::policy::characteristics;
+use wolfden_engine::state::{CoreSpec, FormSpec, FormType};
+use wolfden_engine::{Engine, EngineConfig, Lineage};
 use wolfden_os::{lab_clock, private_files};
 
 use super::fencing::ServiceLock;
@@ -249,7 +249,7 @@ pub fn form_cluster_with_core(
     let membership = Membership {
         cluster,
         node: NodeId(1),
-        voter: cluster_engine::replica::VoterId(1),
+        voter: wolfden_engine::replica::VoterId(1),
         seed: wolfden_os::random::u64(),
         lineage: Lineage::default(),
         peers: [(NodeId(1), address.to_owned())].into(),
@@ -342,7 +342,7 @@ pub fn start(
         lineage: identity.lineage,
         forced: identity.forced,
         prevent_quorum,
-        sabotage: cluster_engine::EngineSabotage::default(),
+        sabotage: wolfden_engine::EngineSabotage::default(),
     };
     let engine =
         Engine::new(config, stored, at).map_err(|error| StartError::Engine { folder: dirs.store.clone(), error })?;
@@ -461,7 +461,7 @@ pub(crate) fn new_guid() -> Guid {
 
 #[cfg(test)]
 mod tests {
-    use cluster_engine::state::ClusterState;
+    use wolfden_engine::state::ClusterState;
 
     use super::*;
 

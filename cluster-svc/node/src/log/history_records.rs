@@ -2,9 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::{Millis, Time};
-use cluster_engine::{Effect, Engine};
-use cluster_view::history::{Delay, NodeRecords, RecordCursor, Recorder};
+use wolfden_api::{Millis, Time};
+use wolfden_engine::{Effect, Engine};
+use wolfden_view::history::{Delay, NodeRecords, RecordCursor, Recorder};
 
 use crate::clock::Clock;
 

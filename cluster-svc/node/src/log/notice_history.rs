@@ -6,9 +6,9 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use cluster_engine::state::{RecentNotices, Update};
-use cluster_engine::{Notice, NoticePosition};
 use tokio::sync::broadcast;
+use wolfden_engine::state::{RecentNotices, Update};
+use wolfden_engine::{Notice, NoticePosition};
 
 /// How many notices are remembered.
 pub const MAX_HISTORY_NOTICES: usize = 10_000;
@@ -106,8 +106,8 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_api::{Level, Time};
-    use cluster_engine::Component;
+    use wolfden_api::{Level, Time};
+    use wolfden_engine::Component;
 
     fn notice(text: &str) -> Notice {
         Notice::new(Time(1), Level::Information, Component::Cs, text.into())
@@ -137,8 +137,8 @@ mod tests {
 
     #[test]
     fn catch_up_publishes_replicated_notices_only_once() {
-        let mut state = cluster_engine::state::ClusterState::empty();
-        let _ = state.on_voters_changed(3, &cluster_engine::replica::Voters::new(&[1], &[]));
+        let mut state = wolfden_engine::state::ClusterState::empty();
+        let _ = state.on_voters_changed(3, &wolfden_engine::replica::Voters::new(&[1], &[]));
         let remembered: Vec<Notice> = state.recent_notices.notices().collect();
         let history = History::new(9);
         for _ in 0..2 {

@@ -2,13 +2,13 @@
 //!
 //! Each follows the notice that reports the same thing, on the node where Windows writes it.
 
-use cluster_api::Level::{Error, Information, Warning};
-use cluster_api::call::Cause;
-use cluster_api::codes::events;
-use cluster_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
-use cluster_api::{Level, NodeId};
-use cluster_engine::state::{ClusterState, Group, Resource, ResourceState};
-use cluster_engine::{Change, Notice, Subject};
+use wolfden_api::Level::{Error, Information, Warning};
+use wolfden_api::call::Cause;
+use wolfden_api::codes::events;
+use wolfden_api::codes::win32::ERROR_CLUSTER_NO_QUORUM;
+use wolfden_api::{Level, NodeId};
+use wolfden_engine::state::{ClusterState, Group, Resource, ResourceState};
+use wolfden_engine::{Change, Notice, Subject};
 
 use super::{LogLine, LogWriter};
 

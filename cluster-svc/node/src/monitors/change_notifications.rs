@@ -11,19 +11,19 @@
 //! (`GET_OPERATION_CONTEXT`), and deletion on non-owner nodes. Where the reference specifies no buffer, none is sent.
 //!
 //! Not here: `STARTING_PHASE1` and `2`, which a monitor sends when it has started a type, and `CHECK_DRAIN_VETO`, on
-//! whose answer the drain depends (`cluster_engine::state`, drain). Codes with no equivalent here are never sent;
+//! whose answer the drain depends (`wolfden_engine::state`, drain). Codes with no equivalent here are never sent;
 //! docs/reference/resource-api.md lists them.
 
 use std::collections::BTreeSet;
 
-use cluster_api::codes::control::*;
-use cluster_api::object::Object;
-use cluster_api::{Guid, NodeId};
-use cluster_engine::state::{ClusterState, Delta, MoveKind, Resource, ResourceState, Update};
 use resapi_sys_mock::abi::{
     CLUS_CHAR_BROADCAST_DELETE, CLUS_CHAR_NOTIFY_NEW_OWNER, CLUS_CHAR_OPERATION_CONTEXT, CLUS_CHAR_VETO_DRAIN,
 };
 use resapi_sys_mock::wide;
+use wolfden_api::codes::control::*;
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::state::{ClusterState, Delta, MoveKind, Resource, ResourceState, Update};
 
 /// The recipient of a notification.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,7 +1,7 @@
 //! Which resources must save their registry checkpoints at once (reference 06.7), so that a change survives this node.
 
-use cluster_api::{Guid, checkpoint, names};
-use cluster_engine::state::{ClusterState, Update};
+use wolfden_api::{Guid, checkpoint, names};
+use wolfden_engine::state::{ClusterState, Update};
 
 /// The key of the cluster registry that has a subkey for each resource with checkpoints.
 const CHECKPOINTS_KEY: &str = "Checkpoints";

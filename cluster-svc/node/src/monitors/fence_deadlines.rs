@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use cluster_api::call::MonitorKey;
-use cluster_api::{Guid, Millis, Time};
-use cluster_engine::Engine;
+use wolfden_api::call::MonitorKey;
+use wolfden_api::{Guid, Millis, Time};
+use wolfden_engine::Engine;
 
 use super::Monitors;
 use crate::wine::host_selection::{MonitorHost, MonitorKind};

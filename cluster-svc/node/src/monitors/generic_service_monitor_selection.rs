@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use clusreg::Hive;
 use clusres::is_windows_service;
-use cluster_api::Guid;
-use cluster_api::call::OpenSpec;
+use wolfden_api::Guid;
+use wolfden_api::call::OpenSpec;
 
 use crate::wine::host_selection::{MonitorHost, MonitorKind, WineHosting};
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::{Guid, Time};
+use wolfden_api::{Guid, Time};
 
 /// The most distinct findings kept. Later ones are dropped, but the first of each kind is still logged.
 pub const MAX_FINDINGS: usize = 1_000;

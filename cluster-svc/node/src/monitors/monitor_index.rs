@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-use cluster_api::Guid;
-use cluster_api::call::MonitorKey;
+use wolfden_api::Guid;
+use wolfden_api::call::MonitorKey;
 
 use crate::wine::host_selection::{MonitorHost, MonitorKind};
 

@@ -9,8 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clusres::storage::mounts::{MOUNT_DIR_VARIABLE, NodeMounts};
-use cluster_api::Level;
-use cluster_client::token;
 use resmon::call_record::{self, InterruptedCall};
 use resmon::protocol::{self, FRAMES, FromMonitor, HELLO_FRAMES, ToMonitor};
 use rustix::process::Signal;
@@ -19,6 +17,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
+use wolfden_api::Level;
+use wolfden_client::token;
 use wolfden_os::admission::{Admission, Limits};
 
 use crate::clock::{Clock, lab_clock_env};

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::{Guid, Level};
 use resmon::protocol::{TraceKind, TraceOutcome, TraceRecord};
+use wolfden_api::{Guid, Level};
 
 /// The most records of one resource.
 pub const MAX_RESOURCE_RECORDS: usize = 2_048;

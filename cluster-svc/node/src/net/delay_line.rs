@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use cluster_api::link::LinkQuality;
 use tokio::sync::mpsc;
 use tokio::time::Sleep;
+use wolfden_api::link::LinkQuality;
 
 /// How many messages may be on their way. Further ones are dropped, as by a router whose queue is full.
 const MAX_DELAYED: usize = 4096;

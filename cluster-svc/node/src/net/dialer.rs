@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use cluster_api::NodeId;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
+use wolfden_api::NodeId;
 
 use super::peer_addresses::PeerAddresses;
 use super::peers::{MAX_QUEUED_BYTES, PeerContext};

@@ -1,8 +1,8 @@
-//! Reads frames ([`cluster_api::frame`]) from an asynchronous connection.
+//! Reads frames ([`wolfden_api::frame`]) from an asynchronous connection.
 
-use cluster_api::frame::{FrameCodec, FrameError, LENGTH_BYTES, decode};
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt};
+use wolfden_api::frame::{FrameCodec, FrameError, LENGTH_BYTES, decode};
 
 /// The most bytes allocated for a frame before its body arrives.
 const INITIAL_CAPACITY: usize = 1024;

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cluster_api::codes::win32;
-use cluster_api::{Guid, Refusal, RequestError};
-use cluster_engine::state::{CommandOutput, JoinClaim, NodeCommand, WAIT_SECONDS_FACT};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Refusal, RequestError};
+use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, WAIT_SECONDS_FACT};
 
 use super::peers::PeerContext;
 use super::wire::{HandshakeRequest, HandshakeResponse, Membership};

@@ -11,12 +11,12 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
-use cluster_api::NodeId;
-use cluster_api::codes::win32;
-use cluster_api::link::LinkQuality;
-use cluster_engine::StateVersion;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use wolfden_api::NodeId;
+use wolfden_api::codes::win32;
+use wolfden_api::link::LinkQuality;
+use wolfden_engine::StateVersion;
 
 use crate::node_handle::{LinkFaults, NodeHandle};
 

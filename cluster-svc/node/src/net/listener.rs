@@ -9,13 +9,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::NodeId;
-use cluster_engine::Lineage;
-use cluster_engine::replica::VoterId;
-use cluster_engine::state::{ClusterState, JoinClaim};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
+use wolfden_api::NodeId;
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::{ClusterState, JoinClaim};
 use wolfden_os::admission::{Admission, Limits, Pool};
 
 use super::admission::{self, Admitted};
@@ -266,7 +266,7 @@ fn expulsion_reason(
 mod tests {
     use super::*;
     use crate::net::peers::tests::test_context;
-    use cluster_api::Guid;
+    use wolfden_api::Guid;
 
     #[test]
     fn hello_is_accepted_only_from_members_of_this_cluster() {

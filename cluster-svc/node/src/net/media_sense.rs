@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use clusreg::VecSet;
-use cluster_api::{Guid, NodeId};
-use cluster_engine::state::{ClusterState, Network};
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::state::{ClusterState, Network};
 
 /// The networks on which the node's cable is disconnected. `unplugged`: the addresses whose cables a lab has pulled.
 pub(crate) fn disconnected_networks(state: &ClusterState, node: NodeId, unplugged: &BTreeSet<IpAddr>) -> VecSet<Guid> {

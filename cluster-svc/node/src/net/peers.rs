@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_api::link::LinkQuality;
-use cluster_api::{Guid, NodeId};
-use cluster_engine::PeerMessage;
-use cluster_engine::state::{ClusterState, Network};
 use tokio::sync::{mpsc, watch};
+use wolfden_api::link::LinkQuality;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::PeerMessage;
+use wolfden_engine::state::{ClusterState, Network};
 
 use super::dialer::Dialer;
 use super::peer_addresses::PeerAddresses;
@@ -450,9 +450,9 @@ impl Outgoing {
 pub(super) mod tests {
     use super::*;
     use crate::security::cluster_secret::Secret;
-    use cluster_api::Guid;
-    use cluster_engine::Lineage;
-    use cluster_engine::replica::VoterId;
+    use wolfden_api::Guid;
+    use wolfden_engine::Lineage;
+    use wolfden_engine::replica::VoterId;
 
     pub(crate) fn test_context() -> PeerContext {
         let membership = wire::Membership {

@@ -9,10 +9,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::{NodeId, names};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+use wolfden_api::{NodeId, names};
 
 use super::listener::{accept_authenticated, send_response};
 use super::peers::PeerContext;
@@ -176,7 +176,7 @@ fn answer_in_standby(
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::Time;
+    use wolfden_api::Time;
 
     use super::*;
     use crate::lifecycle::start::{self, NodeDirs};

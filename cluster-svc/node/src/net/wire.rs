@@ -1,6 +1,6 @@
 //! The messages between nodes and their encoding.
 //!
-//! Messages are frames (`cluster_api::frame`). A connection begins with both sides proving that they know the secret of
+//! Messages are frames (`wolfden_api::frame`). A connection begins with both sides proving that they know the secret of
 //! the cluster ([`crate::security::cluster_secret`]). With its proof the caller sends a [`HandshakeRequest`]: a
 //! member's hello, or a new node's request to join; the listener replies with one [`HandshakeResponse`]. After a hello
 //! the connection carries [`Frame`]s from the caller to the listener only; each node connects to the others, so two
@@ -12,15 +12,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use cluster_api::call::MonitorKey;
-use cluster_api::frame::FrameCodec;
-use cluster_api::{Guid, NodeId};
-use cluster_engine::Lineage;
-use cluster_engine::PeerMessage;
-use cluster_engine::replica::VoterId;
-use cluster_engine::state::JoinClaim;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::AsyncRead;
+use wolfden_api::call::MonitorKey;
+use wolfden_api::frame::FrameCodec;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::Lineage;
+use wolfden_engine::PeerMessage;
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::JoinClaim;
 
 use super::start_request::{StartOutcome, StartRequest};
 use crate::security::cluster_secret::Secret;
@@ -139,7 +139,7 @@ pub struct Gossip {
     /// Its addresses for other nodes, to help a peer that has lost one.
     pub peer_addresses: BTreeMap<NodeId, String>,
     /// What it has seen of the witness, if there is one.
-    pub witness: Option<cluster_engine::ReachReport>,
+    pub witness: Option<wolfden_engine::ReachReport>,
 }
 
 /// The whole frame of a message, length included.

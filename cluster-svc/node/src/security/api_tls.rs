@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use cluster_api::Time;
 use rustls::server::{ClientHello, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use tokio_rustls::TlsAcceptor;
+use wolfden_api::Time;
 
 use super::api_token::TokenWatch;
 use super::certificate_authority::{CertificateAuthority, VALIDITY};

@@ -1,6 +1,6 @@
 //! The cluster token grants full access, since a cluster runs any command with its owner's privileges. It names the
 //! authority that certifies the cluster's endpoints, and lies in an owner-only file outside the shared directory. Programs
-//! ask the cluster where to find it (`cluster_client::token`).
+//! ask the cluster where to find it (`wolfden_client::token`).
 //!
 //! A lab has a random token in its folder; to get a new one, delete the file and restart the lab. Every other node derives
 //! it from the cluster secret, and keeps it in its own folder.
@@ -8,10 +8,10 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use cluster_client::tls;
-use cluster_client::token::{FILE_NAME, is_token};
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use tokio::sync::watch;
+use wolfden_client::tls;
+use wolfden_client::token::{FILE_NAME, is_token};
 use wolfden_os::atomic_files::publish_new;
 use wolfden_os::private_files;
 

@@ -11,8 +11,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::Time;
-use cluster_client::tls;
 use p256::pkcs8::EncodePrivateKey;
 use rcgen::{
     BasicConstraints, Certificate, CertificateParams, CidrSubnet, DnType, ExtendedKeyUsagePurpose, GeneralSubtree,
@@ -20,6 +18,8 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
+use wolfden_api::Time;
+use wolfden_client::tls;
 
 use super::cluster_secret::Secret;
 
@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     /// OpenSSL stands for the browser: it is given the exported file, and certificates signed with the authority's key.
-    #[test_requirements::requires(openssl)]
+    #[wolfden_test_requirements::requires(openssl)]
     #[test]
     fn exported_authority_vouches_only_for_its_addresses_and_for_a_year() {
         let authority = CertificateAuthority::from_secret(&Secret::generate());

@@ -266,7 +266,7 @@ mod tests {
         HandshakeRequest::Join {
             name: "n2".into(),
             address: "127.0.0.1:1".into(),
-            claim: cluster_engine::state::JoinClaim::New,
+            claim: wolfden_engine::state::JoinClaim::New,
             former_cluster: None,
         }
     }

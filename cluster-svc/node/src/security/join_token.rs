@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
-use cluster_api::Time;
-use cluster_client::tls;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
 use tokio_rustls::TlsConnector;
+use wolfden_api::Time;
+use wolfden_client::tls;
 
 use super::certificate_authority::CertificateAuthority;
 use super::cluster_secret::Secret;

@@ -7,10 +7,10 @@
 
 use chacha20poly1305::aead::{Aead, Generate};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce};
-use cluster_api::Guid;
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 use tokio::sync::watch;
+use wolfden_api::Guid;
 
 use super::cluster_secret::Secret;
 use super::secret_rotation::Secrets;

@@ -20,8 +20,8 @@
 //! ([`crate::security::resource_encryption`]).
 
 use clusreg::Hive;
-use cluster_api::registry::{Batch, Value};
 use tokio::sync::watch;
+use wolfden_api::registry::{Batch, Value};
 
 use super::cluster_secret::Secret;
 use super::resource_encryption;

@@ -12,7 +12,6 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use cluster_client::tls;
 use rustix::net::sockopt;
 use rustls::client::ResolvesClientCert;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -23,6 +22,7 @@ use rustls::{ClientConfig, DistinguishedName, RootCertStore, ServerConfig, Signa
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
+use wolfden_client::tls;
 use wolfden_os::network::loopback_fallback;
 
 use super::certificate_authority::CertificateAuthority;
@@ -329,9 +329,9 @@ mod tests {
     use super::*;
     use crate::security::certificate_authority::VALIDITY;
     use crate::security::join_token::{JoinToken, admit};
-    use cluster_api::Time;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
+    use wolfden_api::Time;
 
     fn tls_with_secret(secret: &Secret, name: &str) -> Tls {
         tls_with_secrets(&secret.clone().into(), name)

@@ -11,9 +11,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clusreg::store::StoreError;
-use cluster_engine::Lineage;
-use cluster_engine::replica::{StoredState, StoredStateError};
-use cluster_engine::state::ClusterCopy;
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::{StoredState, StoredStateError};
+use wolfden_engine::state::ClusterCopy;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 
@@ -122,8 +122,8 @@ fn copy_store(from: &Path, to: &Path, identity: &Identity) -> Result<StoredState
 mod tests {
     use std::os::unix::fs::PermissionsExt;
 
-    use cluster_api::{Guid, Time};
-    use cluster_engine::state::ClusterState;
+    use wolfden_api::{Guid, Time};
+    use wolfden_engine::state::ClusterState;
 
     use super::*;
     use crate::lifecycle::start;

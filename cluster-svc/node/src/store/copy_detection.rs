@@ -174,7 +174,7 @@ fn is_same_folder(one: &Path, other: &Path) -> bool {
 mod tests {
     use super::*;
     use crate::lifecycle::start;
-    use cluster_api::Time;
+    use wolfden_api::Time;
 
     fn provenance_of(folder: &Path) -> Provenance {
         let folder = folder.canonicalize().expect("exists");

@@ -1,12 +1,12 @@
 //! Force quorum, the driver's part (reference 07.6, docs/internals/raft.md section 6): the store of one node becomes a separate
-//! cluster with a new lineage. What the engine does with it is in the `lineage` module of `cluster-engine`.
+//! cluster with a new lineage. What the engine does with it is in the `lineage` module of `wolfden-engine`.
 //!
 //! The modified store is built next to the current one and swapped in atomically with the new lineage
 //! ([`replace_store`]):
 //! the old store under a new lineage would force all other nodes out yet lack quorum, and the modified store under the
 //! old lineage would be a second majority.
 
-use cluster_engine::Lineage;
+use wolfden_engine::Lineage;
 
 use super::StoreFile;
 use super::identity::Identity;
@@ -40,8 +40,8 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cluster_api::Time;
-    use cluster_engine::replica::{EntryBody, LogEntry, StoredState, VoterId, Voters, Write};
+    use wolfden_api::Time;
+    use wolfden_engine::replica::{EntryBody, LogEntry, StoredState, VoterId, Voters, Write};
 
     use crate::lifecycle::start;
 

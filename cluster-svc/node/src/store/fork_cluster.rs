@@ -13,9 +13,9 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use cluster_engine::Lineage;
-use cluster_engine::replica::{StoredState, StoredStateError};
-use cluster_engine::state::ClusterCopy;
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::{StoredState, StoredStateError};
+use wolfden_engine::state::ClusterCopy;
 
 use super::copy_detection::{self, Provenance};
 use super::identity::{FILE_NAME, Identity, IdentityError};
@@ -207,9 +207,9 @@ fn forget_processes(folder: &Path) {
 mod tests {
     use super::*;
     use crate::lifecycle::start;
-    use cluster_api::{NodeId, Time};
-    use cluster_engine::replica::{EntryBody, LogEntry, VoterId, Voters};
-    use cluster_engine::state::ClusterState;
+    use wolfden_api::{NodeId, Time};
+    use wolfden_engine::replica::{EntryBody, LogEntry, VoterId, Voters};
+    use wolfden_engine::state::ClusterState;
 
     /// Creates two nodes of one cluster; the first has the longer log.
     fn two_node_cluster(root: &Path) -> Vec<PathBuf> {

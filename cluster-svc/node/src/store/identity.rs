@@ -8,10 +8,10 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use cluster_api::{Guid, NodeId};
-use cluster_engine::Lineage;
-use cluster_engine::replica::VoterId;
 use serde::{Deserialize, Serialize};
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::VoterId;
 use wolfden_os::private_files;
 
 use super::copy_detection::Origin;

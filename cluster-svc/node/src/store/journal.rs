@@ -16,8 +16,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use clusreg::store::StoreError;
-use cluster_engine::replica::{StoredState, VoterId, Write};
 use serde::{Deserialize, Serialize};
+use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_os::atomic_files::UnlockOnDrop;
 
 use crate::format::{self, OtherFormat};
@@ -393,7 +393,7 @@ fn io_error(operation: &'static str, path: &Path) -> impl Fn(io::Error) -> Store
 
 #[cfg(test)]
 mod tests {
-    use cluster_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters};
+    use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters};
 
     use super::*;
 

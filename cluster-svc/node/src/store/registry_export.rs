@@ -13,9 +13,9 @@ use std::{fs, io};
 
 use clusreg::Hive;
 use clusreg::store::{Db, HiveStore, StoreError, TreeOp};
-use cluster_api::Time;
-use cluster_engine::replica::RaftSnapshot;
-use cluster_engine::state::ClusterState;
+use wolfden_api::Time;
+use wolfden_engine::replica::RaftSnapshot;
+use wolfden_engine::state::ClusterState;
 use wolfden_os::atomic_files;
 use wolfden_os::scratch_dir::ScratchDir;
 
@@ -231,8 +231,8 @@ fn open_copy(folder: &Path) -> Result<HiveStore, StoreError> {
 
 #[cfg(test)]
 mod tests {
-    use cluster_engine::replica::{StoredState, VoterId, Voters};
     use tempfile::TempDir;
+    use wolfden_engine::replica::{StoredState, VoterId, Voters};
 
     use super::*;
     use crate::store::{Store, StoreFile};
@@ -242,7 +242,7 @@ mod tests {
     fn state_with_name(name: &str) -> ClusterState {
         let mut state = ClusterState::empty();
         let batch =
-            cluster_api::registry::Batch::at("").set_value("ClusterName", cluster_api::registry::Value::sz(name));
+            wolfden_api::registry::Batch::at("").set_value("ClusterName", wolfden_api::registry::Value::sz(name));
         state.hive.apply(&batch, clusreg::FileTime(1)).expect("valid batch");
         (state.applied, state.at) = (7, Time(9_000));
         state

@@ -9,11 +9,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clusreg::store::StoreError;
-use cluster_api::Time;
-use cluster_engine::Lineage;
-use cluster_engine::replica::{EntryBody, StoredState, StoredStateError};
-use cluster_engine::state::{ClusterCopy, ClusterState, Inconsistency, LogBatch};
 use serde::Serialize;
+use wolfden_api::Time;
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::{EntryBody, StoredState, StoredStateError};
+use wolfden_engine::state::{ClusterCopy, ClusterState, Inconsistency, LogBatch};
 
 use super::identity::{Identity, IdentityError};
 use super::{fork_cluster, journal, replace_store};
@@ -185,10 +185,10 @@ fn replay(
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::{Guid, NodeId, Operation};
-    use cluster_engine::RequestId;
-    use cluster_engine::replica::{HardState, LogEntry, Write};
-    use cluster_engine::state::Proposal;
+    use wolfden_api::{Guid, NodeId, Operation};
+    use wolfden_engine::RequestId;
+    use wolfden_engine::replica::{HardState, LogEntry, Write};
+    use wolfden_engine::state::Proposal;
 
     use super::*;
     use crate::lifecycle::start;

@@ -14,7 +14,7 @@
 use std::fs::{self, File};
 use std::io;
 
-use cluster_engine::replica::{StoredState, VoterId};
+use wolfden_engine::replica::{StoredState, VoterId};
 
 use super::StoreFile;
 use super::copy_detection::Origin;

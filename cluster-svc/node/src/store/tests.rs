@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use cluster_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters};
+use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters};
 
 use super::*;
 
@@ -125,7 +125,7 @@ async fn hung_registry_export_does_not_block_writes() {
     let pipe = folder.path().join("registry/store.format");
     std::fs::create_dir(folder.path().join("registry")).expect("folder exists");
     assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo exists").success());
-    let state = postcard::to_stdvec(&cluster_engine::state::ClusterState::empty()).expect("serializable");
+    let state = postcard::to_stdvec(&wolfden_engine::state::ClusterState::empty()).expect("serializable");
     let (file, _) = StoreFile::open(folder.path(), VOTER).expect("opened");
     let mut store = Store::start(file, LogWriter::silent()).expect("thread spawned");
     for n in 1..=3 {

@@ -5,8 +5,8 @@ use std::io::{self, PipeWriter, Write};
 use std::process::Stdio;
 use std::time::Duration;
 
-use cluster_api::Time;
 use tokio::process::{Child, Command};
+use wolfden_api::Time;
 
 use super::{ProcessTree, SUBCOMMAND, Watch};
 use crate::clock::lab_clock_env;

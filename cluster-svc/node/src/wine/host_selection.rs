@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use cluster_api::call::MonitorKey;
-use cluster_api::codes::win32::ERROR_MOD_NOT_FOUND;
+use wolfden_api::call::MonitorKey;
+use wolfden_api::codes::win32::ERROR_MOD_NOT_FOUND;
 
 use super::error::WineError;
 use super::installation::{self, Installation};
@@ -130,7 +130,7 @@ impl WineHosting {
 /// A `.dll` that is not built into the monitor, or any Windows-style path.
 pub fn is_windows_dll(dll_name: &str) -> bool {
     let has_extension = dll_name.len() > 4
-        && dll_name.get(dll_name.len() - 4..).is_some_and(|end| cluster_api::names::same(end, ".dll"));
+        && dll_name.get(dll_name.len() - 4..).is_some_and(|end| wolfden_api::names::same(end, ".dll"));
     !clusres::is_built_in_dll(dll_name) && (has_extension || split_drive(dll_name).is_some() || dll_name.contains('\\'))
 }
 
@@ -155,7 +155,7 @@ fn find_ignoring_case(path: &Path) -> Option<PathBuf> {
         let name = part.as_os_str().to_str()?;
         let mut entries = std::fs::read_dir(&folder).ok()?.flatten();
         let has_name = |entry: &std::fs::DirEntry| {
-            entry.file_name().to_str().is_some_and(|other| cluster_api::names::same(other, name))
+            entry.file_name().to_str().is_some_and(|other| wolfden_api::names::same(other, name))
         };
         entries.find(has_name).map(|entry| entry.path())
     });
@@ -164,7 +164,7 @@ fn find_ignoring_case(path: &Path) -> Option<PathBuf> {
 
 fn candidate_paths(dll_name: &str, prefix: &Path, directories: &[PathBuf]) -> Vec<PathBuf> {
     if let Some((variable, rest)) = dll_name.split_once("%\\")
-        && ["%SystemRoot", "%windir"].iter().any(|name| cluster_api::names::same(name, variable))
+        && ["%SystemRoot", "%windir"].iter().any(|name| wolfden_api::names::same(name, variable))
     {
         return candidate_paths(&format!(r"C:\windows\{rest}"), prefix, directories);
     }

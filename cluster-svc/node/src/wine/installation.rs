@@ -90,7 +90,7 @@ pub(crate) fn parse_major_version(version: &str) -> Option<u32> {
 mod tests {
     use super::*;
 
-    #[test_requirements::requires(fixed_addresses)]
+    #[wolfden_test_requirements::requires(fixed_addresses)]
     #[test]
     fn loader_has_its_heap_at_the_same_address_every_time() {
         let installation = Installation { loader: "grep".into(), windows_dir: PathBuf::new() };

@@ -12,12 +12,12 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use clusres::environment::NODE_VARIABLE;
-use cluster_api::names::NETWORK_NAME_VARIABLE;
-use cluster_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
-use generic_service::wrapper_command;
 use resmon::protocol::{PROCESS_VARIABLE, WINDOWS_DLL_DIRS_VARIABLE};
 pub(crate) use resmon::wine_session::SESSION_START_TIMEOUT;
 use resmon::wine_session::{PREFIX_VARIABLE, SessionClient};
+use wolfden_api::names::NETWORK_NAME_VARIABLE;
+use wolfden_client::discovery::{ENDPOINT_VARIABLE, NO_CLUSTER};
+use wolfden_generic_service::wrapper_command;
 
 use super::error::WineError;
 use super::host_selection::windows_path;

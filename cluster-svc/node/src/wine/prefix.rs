@@ -47,7 +47,7 @@ const RESOLVER: &str = "libwolfden_resolver.so";
 const HOSTNAME_FILE: &str = "hostname";
 pub(super) const HOSTS_FILE: &str = "hosts";
 
-/// [`cluster_client::discovery::NODE_ENDPOINT_FILE`], as the host sees it.
+/// [`wolfden_client::discovery::NODE_ENDPOINT_FILE`], as the host sees it.
 pub(super) const ENDPOINT_FILE: &str = "drive_c/windows/Cluster/endpoint.txt";
 
 /// Makes the prefix of a node when there is none, and gives it the files of this installation. Takes seconds the first time.

@@ -134,7 +134,7 @@ impl WineSession {
             .args([launch::SUBCOMMAND, "world"])
             .envs([lock.env_marker()])
             .env_remove(SECRET_VARIABLE)
-            .env_remove(cluster_client::token::TOKEN_VARIABLE)
+            .env_remove(wolfden_client::token::TOKEN_VARIABLE)
             .envs(umask::user_umask_env())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -9,15 +9,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clusreg::{Difference, Hive};
-use cluster_api::names;
-use cluster_engine::state::ClusterState;
-use cluster_engine::state::properties::windows_version;
-use cluster_view::{InterfaceView, NameView};
 use resmon::wine_session::{FRAMES, KeyValues, ToKeeper};
 use tokio::io::AsyncWriteExt;
 use tokio::process::ChildStdin;
 use tokio::sync::{mpsc, oneshot, watch};
+use wolfden_api::names;
+use wolfden_engine::state::ClusterState;
+use wolfden_engine::state::properties::windows_version;
 use wolfden_os::atomic_files::replace_without_sync;
+use wolfden_view::{InterfaceView, NameView};
 
 use super::prefix::{ENDPOINT_FILE, HOSTS_FILE};
 use super::session::WineSessionConfig;

@@ -13,11 +13,11 @@ use std::collections::BTreeMap;
 
 use clusres::storage::cloud_reservation::{ReservationRequest, ReservationVersion};
 use clusres::storage::device::StoragePath;
-use cluster_api::Guid;
-use cluster_engine::replica::{StoredState, VoterId, Write};
-use cluster_engine::{DeviceRecord, DeviceRecords};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use wolfden_api::Guid;
+use wolfden_engine::replica::{StoredState, VoterId, Write};
+use wolfden_engine::{DeviceRecord, DeviceRecords};
 
 use super::device::{DeviceError, Observation};
 use crate::blob::Account;
@@ -197,7 +197,7 @@ impl CloudStore {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::{NodeId, Time};
+    use wolfden_api::{NodeId, Time};
 
     use super::*;
 

@@ -6,8 +6,8 @@
 use std::path::Path;
 
 use clusreg::Hive;
-use cluster_api::Guid;
-use cluster_api::registry::{Batch, Value};
+use wolfden_api::Guid;
+use wolfden_api::registry::{Batch, Value};
 
 use super::device::DeviceError;
 use crate::blob::Account;
@@ -48,7 +48,7 @@ impl CloudSettings {
         let key = format!("Resources\\{resource}");
         let text = |name| hive.sz(&format!("{key}\\Parameters"), name).unwrap_or_default();
         let encrypted_key = hive.value(&format!("{key}\\Credentials"), KEY_NAME).map(|value| value.as_bytes().to_vec());
-        cluster_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME).then(|| CloudSettings {
+        wolfden_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME).then(|| CloudSettings {
             resource,
             account_name: text("AccountName"),
             endpoint: text("EndPointInfo"),
@@ -67,7 +67,7 @@ impl CloudSettings {
     ///
     /// # Errors
     /// What is wrong, and what to do.
-    pub fn validate(&self, cipher: &ResourceCipher, shared_dir: &Path) -> Result<(), cluster_api::Refusal> {
+    pub fn validate(&self, cipher: &ResourceCipher, shared_dir: &Path) -> Result<(), wolfden_api::Refusal> {
         let validated = self.account(cipher, shared_dir).and_then(|account| Ok(account.create_container()?));
         validated.map_err(|error| error.to_refusal())
     }

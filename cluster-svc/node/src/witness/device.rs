@@ -22,10 +22,10 @@ use std::time::Duration;
 
 use clusreg::store::StoreError;
 use clusres::storage::device::StoragePath;
-use cluster_api::codes::win32;
-use cluster_api::{NodeId, Refusal};
-use cluster_engine::replica::{StoredState, VoterId};
-use cluster_engine::{DeviceRecord, DeviceRecords};
+use wolfden_api::codes::win32;
+use wolfden_api::{NodeId, Refusal};
+use wolfden_engine::replica::{StoredState, VoterId};
+use wolfden_engine::{DeviceRecord, DeviceRecords};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

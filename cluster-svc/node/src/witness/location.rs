@@ -7,7 +7,7 @@ use std::path::{Component, Path, PathBuf};
 
 use clusreg::Hive;
 use clusres::storage::device::{self, DiskSelector};
-use cluster_api::Guid;
+use wolfden_api::Guid;
 
 use super::cloud_settings::CloudSettings;
 
@@ -69,7 +69,7 @@ impl DeviceSpec {
         let text = |name| hive.sz(&parameters, name).unwrap_or_default();
         let number = |name| hive.dword(&parameters, name).unwrap_or_default();
         let type_name = hive.sz(&format!("Resources\\{resource}"), "Type").unwrap_or_default();
-        let is_type = |name: &str| cluster_api::names::same(&type_name, name);
+        let is_type = |name: &str| wolfden_api::names::same(&type_name, name);
         let device = if is_type("Physical Disk") {
             DeviceKind::Disk(DiskSelector::read(text, number))
         } else if is_type("File Share Witness") {
@@ -112,7 +112,7 @@ impl DeviceSpec {
 mod tests {
     use super::*;
     use clusreg::FileTime;
-    use cluster_api::registry::{Batch, Value};
+    use wolfden_api::registry::{Batch, Value};
 
     const ID: Guid = Guid(5);
 

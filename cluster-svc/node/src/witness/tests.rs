@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use clusreg::Hive;
-use cluster_api::Guid;
-use cluster_engine::replica::{EntryBody, HardState, LogEntry, LogPosition, RaftSnapshot, Voters};
-use cluster_engine::{DeviceRecords, Lineage, Sender};
+use wolfden_api::Guid;
+use wolfden_engine::replica::{EntryBody, HardState, LogEntry, LogPosition, RaftSnapshot, Voters};
+use wolfden_engine::{DeviceRecords, Lineage, Sender};
 
 use super::*;
 

@@ -226,7 +226,7 @@ public sealed class Connection
         http = new(handler) { Timeout = TimeSpan.FromSeconds(MaxWaitSeconds + 75), DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
     }
 
-    /// The check of cluster-client's `tls`: among the certificates that the server sent is the authority, and that has signed its own.
+    /// The check of wolfden-client's `tls`: among the certificates that the server sent is the authority, and that has signed its own.
     public static bool IsSignedByAuthority(X509Certificate2 server, X509Certificate2Collection sent, string fingerprint)
     {
         using var chain = new X509Chain { ChainPolicy = PolicyTrusting([.. sent.Where(it => Fingerprint(it) == fingerprint)]) };

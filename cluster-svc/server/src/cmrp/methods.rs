@@ -20,15 +20,15 @@ use std::collections::BTreeMap;
 use std::net::TcpStream;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{Decode, Encode, EnumList, Handle, Reader, Writer};
+use msrpc::pdu::fault;
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_CLUSTER_NO_QUORUM, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING,
     ERROR_SHARING_PAUSED, ERROR_SUCCESS, ERROR_TIMEOUT, RPC_S_CALL_FAILED,
 };
-use cluster_api::rpc::{Id, Kind, Object, Relation, Request, Response};
-use cluster_api::{Operation, object};
-use cluster_client::session::Session;
-use msrpc::ndr::{Decode, Encode, EnumList, Handle, Reader, Writer};
-use msrpc::pdu::fault;
+use wolfden_api::rpc::{Id, Kind, Object, Relation, Request, Response};
+use wolfden_api::{Operation, object};
+use wolfden_client::session::Session;
 
 use self::access::Access;
 use self::notifications::{NotificationPort, PortKind};

@@ -1,6 +1,6 @@
 //! The protocol of the real clusapi.dll (MS-CMRP over DCE/RPC), with which third-party clients administer the cluster.
 //!
-//! Each method is translated into a `cluster_api::rpc` request and sent, as libclusapi would, to any node that can
+//! Each method is translated into a `wolfden_api::rpc` request and sent, as libclusapi would, to any node that can
 //! respond. See docs/guides/rpc-clients.md for usage.
 //!
 //! Callers authenticate with NTLM and every call is sealed. The user can disable authentication on loopback only.
@@ -17,12 +17,12 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use cluster_client::session::Session;
-use cluster_node::lifecycle::start::CLUSTER_ADDRESS;
-use cluster_node::security::api_token::TokenWatch;
 use msrpc::endpoint_mapper::{self, MAPPER};
 use msrpc::ntlm::Account;
 use msrpc::pdu::{self, Connection, HEADER_BYTES, Syntax};
+use wolfden_client::session::Session;
+use wolfden_node::lifecycle::start::CLUSTER_ADDRESS;
+use wolfden_node::security::api_token::TokenWatch;
 use wolfden_os::admission::{Admission, Limits, Pool, Refused, blocking};
 
 use self::methods::{Dispatcher, HandleTable};

@@ -1,7 +1,7 @@
 //! MS-CMRP structures with their own wire encoding.
 
-use cluster_api::rpc::{Event, Kind, Object};
 use msrpc::ndr::{Bytes, Decode, DecodeError, Encode, OutputBuffer, Reader, Writer};
+use wolfden_api::rpc::{Event, Kind, Object};
 
 /// A group or resource of a list, with its property lists.
 pub(super) struct EnumEntry {

@@ -13,11 +13,11 @@ use axum::Router;
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
 use axum::response::IntoResponse;
-use cluster_api::Refusal;
-use cluster_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
-use cluster_node::net::admission::Admitted;
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper_util::service::TowerToHyperService;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
+use wolfden_node::net::admission::Admitted;
 use wolfden_os::admission::{Pool, Refused};
 
 use super::PeerSocket;

@@ -10,9 +10,9 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use axum::body::Bytes;
-use cluster_api::Refusal;
-use cluster_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
 
 /// Responses estimated below this size are built inline, outside the budget.
 const INLINE_BYTES: usize = 64 * 1024;

@@ -21,17 +21,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use cluster_api::Refusal;
-use cluster_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
-use cluster_node::net::admission::{ACCEPT_BACKOFF, Admitted};
-use cluster_view::{RefusalBody, RefusalView};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio_rustls::TlsAcceptor;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::RPC_S_SERVER_TOO_BUSY;
+use wolfden_node::net::admission::{ACCEPT_BACKOFF, Admitted};
 use wolfden_os::admission::{Admission, Limits};
+use wolfden_view::{RefusalBody, RefusalView};
 
 pub(crate) use self::connections::{CLUSAPI, PAGES, READERS, keep_connection};
 use self::connections::{ConnectionHandle, TrackedService};

@@ -5,12 +5,12 @@
 
 use std::cell::Cell;
 
-use cluster_api::codes::win32;
-use cluster_api::{Operation, Refusal, RequestError};
-use cluster_engine::state::{Command, CommandOutput};
-use cluster_node::NodeHandle;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::secret_rotation;
+use wolfden_api::codes::win32;
+use wolfden_api::{Operation, Refusal, RequestError};
+use wolfden_engine::state::{Command, CommandOutput};
+use wolfden_node::NodeHandle;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::secret_rotation;
 
 tokio::task_local! {
     static AUTHORIZATION: Authorization;
@@ -59,7 +59,7 @@ pub(crate) fn outlive_rotation() {
 
 /// Commits a command, unless the secret of the current request is retired before it is applied.
 pub(super) async fn submit(node: &NodeHandle, command: Command) -> Result<CommandOutput, RequestError> {
-    let can_rotate = node.metadata().api_address.starts_with(cluster_client::tls::SCHEME);
+    let can_rotate = node.metadata().api_address.starts_with(wolfden_client::tls::SCHEME);
     let secret = AUTHORIZATION.try_with(|authorization| authorization.token.secret.clone()).ok();
     let Some(secret) = secret.filter(|_| can_rotate) else { return node.submit(command).await };
     // 1. The state is read before the secrets: a rotation that it contains shows in them.

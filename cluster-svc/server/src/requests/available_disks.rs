@@ -8,19 +8,19 @@ use std::path::{Path, PathBuf};
 use clusres::storage::device::{self, DiskSelector};
 use clusres::storage::shared_volumes::common_path;
 use clusres::{Disk, DiskIdentity, FILE_SYSTEM, SHARED_FILE_SYSTEM};
-use cluster_api::built_in_values::drive_letter;
-use cluster_api::codes::control::{
+use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
+use wolfden_api::built_in_values::drive_letter;
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS,
     CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX,
 };
-use cluster_api::codes::win32;
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_api::{Guid, Refusal, RequestError};
-use cluster_engine::state::{ClusterState, Resource};
-use cluster_node::shared_storage;
-use cluster_view::{DiskView, SharedVolumeView};
-use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
+use wolfden_api::codes::win32;
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Refusal, RequestError};
+use wolfden_engine::state::{ClusterState, Resource};
+use wolfden_node::shared_storage;
+use wolfden_view::{DiskView, SharedVolumeView};
 
 use super::backend::Backend;
 

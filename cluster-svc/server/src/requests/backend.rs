@@ -10,18 +10,18 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use cluster_api::{Guid, NodeId, Refusal, RequestError};
-use cluster_engine::Notice;
-use cluster_engine::state::{ClusterState, Command, CommandOutput, Update};
-use cluster_node::NodeStoppedError;
-use cluster_node::monitors::library_findings::FindingRecord;
-use cluster_node::monitors::traces::StoredRecord;
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::resource_encryption::ResourceCipher;
-use cluster_view::history::{NodeRecords, RecordCursor};
-use cluster_view::{LocalStatus, NodeInfo, NodeProcesses};
 use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::{broadcast, watch};
+use wolfden_api::{Guid, NodeId, Refusal, RequestError};
+use wolfden_engine::Notice;
+use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
+use wolfden_node::NodeStoppedError;
+use wolfden_node::monitors::library_findings::FindingRecord;
+use wolfden_node::monitors::traces::StoredRecord;
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::resource_encryption::ResourceCipher;
+use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 
 /// A boxed future that a backend returns.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

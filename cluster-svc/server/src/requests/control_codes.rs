@@ -1,4 +1,4 @@
-//! Control codes (reference 05.3). `cluster_api::codes::routing` routes them for all interfaces:
+//! Control codes (reference 05.3). `wolfden_api::codes::routing` routes them for all interfaces:
 //!
 //! 1. Most codes of a resource or a resource type go to its library, on the node that owns the resource. What the
 //!    library and the monitor do not process (ERROR_INVALID_FUNCTION) the Cluster service processes itself.
@@ -13,22 +13,22 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_api::built_in_values::netbios_name;
-use cluster_api::codes::control::*;
-use cluster_api::codes::routing::{Fallback, Route, route};
-use cluster_api::codes::win32;
-use cluster_api::codes::win32::ERROR_MOD_NOT_FOUND;
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_api::rpc::Kind;
-use cluster_api::{Guid, NodeId, Operation, Refusal, RequestError};
-use cluster_engine::quorum::{Voter, votes_needed};
-use cluster_engine::state::{ClusterState, NodeState, Resource};
-use cluster_view::ViewContext;
 use resapi_sys_mock::abi::CLUS_FLAG_CORE;
 use resapi_sys_mock::{property_list, wide};
 use resmon::local_registry::LocalRegistry;
 use resmon::protocol::{CONTROL_AS_USER, ControlReply};
+use wolfden_api::built_in_values::netbios_name;
+use wolfden_api::codes::control::*;
+use wolfden_api::codes::routing::{Fallback, Route, route};
+use wolfden_api::codes::win32;
+use wolfden_api::codes::win32::ERROR_MOD_NOT_FOUND;
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError};
+use wolfden_engine::quorum::{Voter, votes_needed};
+use wolfden_engine::state::{ClusterState, NodeState, Resource};
+use wolfden_view::ViewContext;
 
 use super::backend::{Backend, NodeSnapshot};
 use super::{available_disks, derived_properties, lookup, objects, properties};
@@ -479,11 +479,11 @@ pub(super) fn node_directory(log_path: &Path) -> PathBuf {
 mod tests {
     use std::sync::Arc;
 
-    use cluster_api::registry::{Batch, Value};
+    use wolfden_api::registry::{Batch, Value};
 
     use super::*;
     use crate::fake_cluster::{FakeBackend, run_async};
-    use cluster_fixture::{IP, SITE, WEB};
+    use wolfden_cluster_fixture::{IP, SITE, WEB};
 
     async fn send_control(fake: &Arc<FakeBackend>, target: &Object, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         match control(&**fake, target, None, code, input).await {
@@ -568,7 +568,7 @@ mod tests {
             assert_eq!(remove("software\\app").await, win32::ERROR_FILE_NOT_FOUND);
             assert_eq!(listed().await, wide::encode_multi_sz(["Software\\Other"]));
             fake.must_apply(Operation::DeleteResource { resource: SITE.into() });
-            assert!(fake.state().hive.key(&cluster_api::checkpoint::path(&SITE.to_string())).is_none());
+            assert!(fake.state().hive.key(&wolfden_api::checkpoint::path(&SITE.to_string())).is_none());
         });
     }
 

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_engine::state::ClusterState;
 use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_engine::state::ClusterState;
 
 use super::available_disks;
 use super::backend::Backend;

@@ -37,12 +37,12 @@ pub(crate) mod witness_probe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::rpc::{self, CryptAction, Kind, NodeAddress, Request, Response};
-use cluster_api::{NodeId, Refusal, RequestError};
-use cluster_engine::state::{ClusterState, NodeState};
-use cluster_view::lookup;
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::{self, CryptAction, Kind, NodeAddress, Request, Response};
+use wolfden_api::{NodeId, Refusal, RequestError};
+use wolfden_engine::state::{ClusterState, NodeState};
+use wolfden_view::lookup;
 
 use self::backend::Backend;
 use self::control_codes::ControlOutcome;

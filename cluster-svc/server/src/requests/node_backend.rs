@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use cluster_api::{Guid, NodeId, Refusal, RequestError};
-use cluster_engine::state::{Command, CommandOutput, Update};
-use cluster_node::monitors::library_findings::FindingRecord;
-use cluster_node::monitors::traces::StoredRecord;
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::resource_encryption::ResourceCipher;
-use cluster_node::{NodeHandle, NodeStoppedError};
-use cluster_view::history::{NodeRecords, RecordCursor};
-use cluster_view::{LocalStatus, NodeInfo, NodeProcesses};
 use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::{Semaphore, broadcast, watch};
+use wolfden_api::{Guid, NodeId, Refusal, RequestError};
+use wolfden_engine::state::{Command, CommandOutput, Update};
+use wolfden_node::monitors::library_findings::FindingRecord;
+use wolfden_node::monitors::traces::StoredRecord;
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::resource_encryption::ResourceCipher;
+use wolfden_node::{NodeHandle, NodeStoppedError};
+use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 
 use super::backend::{Backend, BoxFuture, NodeSnapshot, NumberedNotice};
 use crate::http::is_serving_reader;

@@ -1,6 +1,6 @@
 //! The filter bits of notification ports (reference 08.3).
 
-use cluster_api::rpc::{Kind, object_type};
+use wolfden_api::rpc::{Kind, object_type};
 
 /// Version 1: `NODE_STATE` is CLUSTER_CHANGE_NODE_STATE.
 pub(crate) mod v1 {

@@ -8,15 +8,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use clusreg::{Difference, Hive};
-use cluster_api::object::Object as ObjectKey;
-use cluster_api::rpc::{
-    Event, KeyChange, Kind, MAX_WATCH_MS, NotificationBatch, NotificationItem, Object, RegCommand, RegValue,
-    object_type,
-};
-use cluster_engine::state::{Delta, Update};
 use resapi_sys_mock::abi::{ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOnline};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
+use wolfden_api::object::Object as ObjectKey;
+use wolfden_api::rpc::{
+    Event, KeyChange, Kind, MAX_WATCH_MS, NotificationBatch, NotificationItem, Object, RegCommand, RegValue,
+    object_type,
+};
+use wolfden_engine::state::{Delta, Update};
 
 use super::backend::Backend;
 use super::notification_filters::{KindFilters, cluster_object_type, v1, v2};
@@ -288,14 +288,14 @@ mod tests {
     use std::collections::BTreeMap;
 
     use clusreg::FileTime;
-    use cluster_api::registry::{Batch, Value};
-    use cluster_api::{Failback, Guid, NodeId, Operation};
-    use cluster_engine::RequestId;
-    use cluster_engine::state::{LogBatch, Proposal};
+    use wolfden_api::registry::{Batch, Value};
+    use wolfden_api::{Failback, Guid, NodeId, Operation};
+    use wolfden_engine::RequestId;
+    use wolfden_engine::state::{LogBatch, Proposal};
 
     use super::*;
     use crate::fake_cluster::{self, FakeBackend};
-    use cluster_fixture::{Fixture, IP, NOON, WEB};
+    use wolfden_cluster_fixture::{Fixture, IP, NOON, WEB};
 
     /// Names, with the new state or else the V1 bit, of the events that have one of these bits.
     fn summarize(items: &[NotificationItem], filter: u32) -> Vec<String> {
@@ -311,9 +311,9 @@ mod tests {
     fn changes_undone_within_one_entry_still_emit_events() {
         let (node, group) = (NodeId(2), Guid(0x77));
         let rename =
-            |name: &str| Operation::Rename { object: cluster_api::object::Object::Resource(IP), name: name.into() };
+            |name: &str| Operation::Rename { object: wolfden_api::object::Object::Resource(IP), name: name.into() };
         let commands = [
-            Operation::PauseNode { node: node.into(), drain: cluster_api::DrainMode::None, target: None },
+            Operation::PauseNode { node: node.into(), drain: wolfden_api::DrainMode::None, target: None },
             Operation::ResumeNode { node: node.into(), failback: Failback::None },
             Operation::CreateGroup { id: group, name: "Brief".into(), group_type: None },
             Operation::DeleteGroup { group: group.into(), force: false },

@@ -1,12 +1,12 @@
 //! Objects as clusapi reports them: one or all of a kind, and the objects related to them.
 
-use cluster_api::codes::win32;
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_api::rpc::{Id, Kind, Object as ObjectInfo, Relation, Response};
-use cluster_api::{Guid, NodeId, Refusal};
-use cluster_engine::state::{ClusterState, Group, NodeState, Resource, kind_label_and_code};
 use resapi_sys_mock::abi::CLUS_FLAG_CORE;
+use wolfden_api::codes::win32;
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::{Id, Kind, Object as ObjectInfo, Relation, Response};
+use wolfden_api::{Guid, NodeId, Refusal};
+use wolfden_engine::state::{ClusterState, Group, NodeState, Resource, kind_label_and_code};
 
 use super::lookup;
 use super::state_codes::{group_state_code, link_state_code, node_state_code, resource_state_code};

@@ -1,10 +1,10 @@
 //! Submits operations to the engine, and answers those that arrive through clusapi and MS-CMRP.
 
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::rpc::Response;
-use cluster_api::{Guid, NodeId, Operation, Refusal, RequestError, ResourceRef};
-use cluster_engine::state::{Command, CommandOutput};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::Response;
+use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError, ResourceRef};
+use wolfden_engine::state::{Command, CommandOutput};
 
 use super::backend::Backend;
 use super::control_codes::{ControlOutcome, control, node_directory};
@@ -33,12 +33,12 @@ pub(crate) async fn execute(
 /// Refuses to register a file that is no library. The engine cannot know that: it reads no files.
 async fn check_library_file(backend: &dyn Backend, dll_name: String) -> Result<(), Refusal> {
     let node_dir = node_directory(&backend.node_info().log_path);
-    let checked = tokio::task::spawn_blocking(move || cluster_node::library_file::check(&dll_name, &node_dir));
+    let checked = tokio::task::spawn_blocking(move || wolfden_node::library_file::check(&dll_name, &node_dir));
     // If the task has panicked, the loader decides later.
     checked.await.unwrap_or(Ok(()))
 }
 
-/// Handles [`Request::Execute`](cluster_api::rpc::Request::Execute).
+/// Handles [`Request::Execute`](wolfden_api::rpc::Request::Execute).
 pub(super) async fn handle(
     backend: &dyn Backend,
     mut operation: Operation,
@@ -132,11 +132,11 @@ pub(crate) fn new_id() -> Guid {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::Witness;
+    use wolfden_api::Witness;
 
     use super::*;
     use crate::fake_cluster::{FakeBackend, run_async};
-    use cluster_fixture::{SITE, WEB};
+    use wolfden_cluster_fixture::{SITE, WEB};
 
     #[test]
     fn move_to_set_is_atomic() {

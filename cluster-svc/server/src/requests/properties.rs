@@ -4,16 +4,16 @@
 //! alone. Private ones are the values of its `Parameters` key, without any table. Clients read and write both as
 //! property lists.
 
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::registry::{Value, ValueType};
-use cluster_api::rpc::Kind;
-use cluster_api::{Operation, RequestError};
-use cluster_engine::state::properties;
-use cluster_engine::state::properties::common;
-use cluster_view::{ViewContext, property_value};
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Value, ValueType};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Operation, RequestError};
+use wolfden_engine::state::properties;
+use wolfden_engine::state::properties::common;
+use wolfden_view::{ViewContext, property_value};
 
 use super::backend::Backend;
 use super::control_codes::operation;
@@ -75,7 +75,7 @@ pub(super) fn read(context: ViewContext<'_>, object: &Object, operation: u32) ->
         operation::GET_COMMON => build_list(&table().filter(|property| !property.read_only).collect::<Vec<_>>()),
         operation::GET_RO_COMMON => {
             let position = |property: &&properties::Property| {
-                READ_ONLY_ORDER.iter().position(|name| cluster_api::names::same(name, property.name))
+                READ_ONLY_ORDER.iter().position(|name| wolfden_api::names::same(name, property.name))
             };
             let mut read_only: Vec<_> =
                 table().filter(|property| property.read_only || position(property).is_some()).collect();

@@ -3,17 +3,17 @@
 //! Source: github.com/prometheus-community/windows_exporter, internal/headers/clusapi/testdata. A `?` stands for a value
 //! that belongs to that cluster or to ours alone; the process id is that of the fake node's monitor.
 
-use cluster_api::codes::control::{
+use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::codes::control::{
     CLUSCTL_CLUSTER_GET_COMMON_PROPERTIES, CLUSCTL_CLUSTER_GET_PRIVATE_PROPERTIES,
     CLUSCTL_CLUSTER_VALIDATE_COMMON_PROPERTIES, CLUSCTL_GROUP_GET_COMMON_PROPERTIES,
 };
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::registry::{self, Batch};
-use cluster_api::{Operation, WindowsVersion};
-use cluster_fixture::{SITE, WEB};
-use cluster_view::ViewContext;
-use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{self, Batch};
+use wolfden_api::{Operation, WindowsVersion};
+use wolfden_cluster_fixture::{SITE, WEB};
+use wolfden_view::ViewContext;
 
 use super::backend::Backend;
 use super::control_codes::{ControlOutcome, control, operation};

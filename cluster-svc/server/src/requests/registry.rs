@@ -1,10 +1,10 @@
 //! The cluster registry for API clients: reads from this node's state, changes through Raft.
 
-use cluster_api::codes::win32;
-use cluster_api::registry::{Batch, Command, Value, ValueType};
-use cluster_api::rpc::{RegCommand, RegKey, RegValue, Response};
-use cluster_api::{Operation, Refusal, RequestError};
-use cluster_engine::state::ClusterState;
+use wolfden_api::codes::win32;
+use wolfden_api::registry::{Batch, Command, Value, ValueType};
+use wolfden_api::rpc::{RegCommand, RegKey, RegValue, Response};
+use wolfden_api::{Operation, Refusal, RequestError};
+use wolfden_engine::state::ClusterState;
 
 use super::backend::Backend;
 

@@ -1,18 +1,18 @@
 //! The control codes of a Cluster Shared Volume. The Cluster service answers them, because the disk's library does not know
 //! that its disk is shared.
 
-use cluster_api::codes::control::{
+use resapi_sys_mock::property_list;
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO, CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO,
     CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO, CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX,
     CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO,
 };
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::{Operation, RequestError};
-use cluster_engine::state::{ClusterState, REDIRECTED_ACCESS, ResourceState};
-use cluster_view::SharedVolumeView;
-use resapi_sys_mock::property_list;
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::{Operation, RequestError};
+use wolfden_engine::state::{ClusterState, REDIRECTED_ACCESS, ResourceState};
+use wolfden_view::SharedVolumeView;
 
 use super::available_disks;
 use super::backend::Backend;

@@ -1,10 +1,10 @@
 //! The states of objects as the numbers of Windows, which clusapi, notifications and metrics report.
 
-use cluster_engine::state::{GroupState, Node, NodeState, ResourceState};
 use resapi_sys_mock::abi::{
     ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending, ClusterResourceOnline,
     ClusterResourceOnlinePending,
 };
+use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 
 /// CLUSTER_NODE_STATE.
 pub(crate) fn node_state_code(node: &Node) -> i32 {

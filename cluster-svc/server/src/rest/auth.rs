@@ -27,13 +27,13 @@ use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, ORIGIN, WWW_AUTHENTI
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::{control, win32};
-use cluster_api::{Refusal, RequestError};
-use cluster_client::token::{self, FILE_HEADER};
-use cluster_node::security::api_token::{Token, TokenWatch};
-use cluster_view::request::Control;
 use futures_util::StreamExt;
+use wolfden_api::codes::{control, win32};
+use wolfden_api::{Refusal, RequestError};
+use wolfden_client::token::{self, FILE_HEADER};
+use wolfden_node::security::api_token::{Token, TokenWatch};
 use wolfden_os::admission::Pool;
+use wolfden_view::request::Control;
 
 use super::backend::{Backend, BoxFuture};
 use super::browser_auth::{self, PendingLinks};
@@ -51,7 +51,7 @@ const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many waiting pieces of an event stream are sent after one check of its credential.
 const CHUNKS_PER_CHECK: usize = 256;
 
-pub use cluster_engine::state::READ_ONLY_TOKENS_KEY;
+pub use wolfden_engine::state::READ_ONLY_TOKENS_KEY;
 
 /// Checks whether the cluster has a read-only token with this digest ([`token_digest`]).
 pub type ReadOnlyTokenCheck = Arc<dyn Fn(String) -> BoxFuture<'static, Result<(), AuthError>> + Send + Sync>;
@@ -547,7 +547,7 @@ fn is_same_server(origin: &str, host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use cluster_node::security::cluster_secret::Secret;
+    use wolfden_node::security::cluster_secret::Secret;
 
     use super::*;
     use std::sync::atomic::{AtomicBool, Ordering};

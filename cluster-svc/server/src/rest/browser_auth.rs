@@ -19,8 +19,8 @@ use axum::http::header::{ACCEPT, CACHE_CONTROL, COOKIE, HOST, REFERRER_POLICY, S
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::{Json, http::HeaderValue};
-use cluster_client::token::{hmac_hex, secrets_equal};
-use cluster_view::DashboardLink;
+use wolfden_client::token::{hmac_hex, secrets_equal};
+use wolfden_view::DashboardLink;
 
 use super::auth::{AuthError, Authenticator, Principal, header_str, token_digest, unverified_response};
 use super::dashboard::html_page;

@@ -6,11 +6,11 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::{Guid, NodeId, Operation, Refusal, RequestError};
-use cluster_engine::state::{ClusterState, CommandOutput};
-use cluster_view::{Accepted, ChangeTarget, lookup};
 use serde::Deserialize;
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError};
+use wolfden_engine::state::{ClusterState, CommandOutput};
+use wolfden_view::{Accepted, ChangeTarget, lookup};
 
 use super::Api;
 use super::error::ApiResult;

@@ -1,12 +1,12 @@
 //! Common properties: the same for every kind of object.
 
-use cluster_api::Refusal;
-use cluster_api::registry::Value;
-use cluster_api::rpc::Kind;
-use cluster_engine::state::properties;
-use cluster_view::request::JsonProperties;
-use cluster_view::values::from_json;
 use serde_json::Value as Json;
+use wolfden_api::Refusal;
+use wolfden_api::registry::Value;
+use wolfden_api::rpc::Kind;
+use wolfden_engine::state::properties;
+use wolfden_view::request::JsonProperties;
+use wolfden_view::values::from_json;
 
 /// Checks properties against the table and turns them into values for the engine.
 ///

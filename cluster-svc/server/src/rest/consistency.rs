@@ -1,7 +1,7 @@
 //! Read consistency: whether a request sees current or local state.
 //!
 //! A node may lag without knowing it, so each request waits until this node has applied all earlier changes made at any
-//! node (`cluster_engine`, `reads`). That costs one round trip to the leader.
+//! node (`wolfden_engine`, `reads`). That costs one round trip to the leader.
 //!
 //! | request | sees |
 //! |---|---|
@@ -21,15 +21,15 @@ use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderName, HeaderValue, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
 use tokio::time::Instant;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
 
 use super::Api;
 use super::error::ApiError;
 
 /// The header that reports how fresh the state behind a response is: `current`, `local` or `stale`.
-pub const STATE_HEADER: HeaderName = HeaderName::from_static(cluster_view::request::STATE_HEADER);
+pub const STATE_HEADER: HeaderName = HeaderName::from_static(wolfden_view::request::STATE_HEADER);
 
 /// The query parameter that every read accepts.
 const CONSISTENT_PARAM: &str = "consistent";

@@ -7,8 +7,8 @@ use axum::Router;
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
 
 use super::PREFIX;
 use super::dashboard_files::{DashboardFiles, UnfinishedBuild};

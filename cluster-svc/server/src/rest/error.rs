@@ -4,10 +4,10 @@
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::{Refusal, RequestError};
-use cluster_node::NodeStoppedError;
-use cluster_view::{Outcome, RefusalBody, RefusalView};
+use wolfden_api::codes::win32;
+use wolfden_api::{Refusal, RequestError};
+use wolfden_node::NodeStoppedError;
+use wolfden_view::{Outcome, RefusalBody, RefusalView};
 
 /// The result of a REST handler.
 pub type ApiResult<T> = Result<T, ApiError>;

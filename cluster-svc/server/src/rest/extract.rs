@@ -6,13 +6,13 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::request::Parts;
 use axum::http::{StatusCode, Uri};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_view::values::to_sentence;
 use futures_util::StreamExt;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_view::values::to_sentence;
 
 use super::error::ApiError;
 

@@ -1,4 +1,4 @@
-//! Collects the records of all nodes into one [`History`](cluster_view::history::History), for a lab and for a node.
+//! Collects the records of all nodes into one [`History`](wolfden_view::history::History), for a lab and for a node.
 //!
 //! Each node keeps its own records, so they are fetched only when somebody asks, and only what is new. That uses the REST
 //! API, which works without quorum and across a partition of the cluster network. The history is built on another thread
@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::body::Bytes;
-use cluster_node::clock::Clock;
-use cluster_view::history::{Fact, HistoryBuilder, NodeRecords, Record, RecordCursor};
 use futures_util::future::join_all;
 use futures_util::{Stream, stream};
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 use tokio::time::{Instant, sleep, timeout};
+use wolfden_node::clock::Clock;
+use wolfden_view::history::{Fact, HistoryBuilder, NodeRecords, Record, RecordCursor};
 
 use super::to_json_bytes;
 

@@ -68,7 +68,7 @@ impl LabRoute {
     /// Its entry in `openapi.json`.
     #[cfg(test)]
     pub(super) fn description(self) -> super::route::Route {
-        use cluster_view::{Accepted, lab, lab_client, request};
+        use wolfden_view::{Accepted, lab, lab_client, request};
 
         use super::openapi::Type;
         use super::route::{BodySchema, Consistency, route};

@@ -1,6 +1,6 @@
 //! The REST API of a node, and the dashboard page.
 //!
-//! Its JSON is defined in `cluster-view`. A request goes through four steps: `auth` requires the cluster token or a page
+//! Its JSON is defined in `wolfden-view`. A request goes through four steps: `auth` requires the cluster token or a page
 //! cookie; `consistency` ensures that the node has caught up; `extract` parses and validates path, query and body; the
 //! handler resolves names to ids and calls the node's [`backend::Backend`]. The response is a *view* or a *refusal*.
 //! All this runs on its own thread, and whole-cluster responses on yet another, because heartbeats depend on the node's
@@ -46,11 +46,11 @@ use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::Response;
 use axum::{Extension, Router};
-use cluster_view::request::PREFIX;
 use serde::Serialize;
 use tower_http::CompressionLevel;
 use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove};
+use wolfden_view::request::PREFIX;
 
 pub use self::auth::{Authenticator, Principal, read_only_token_check};
 pub use self::browser_auth::create_link;
@@ -66,9 +66,9 @@ pub use self::handlers::registry::MAX_IMPORT_BYTES;
 use self::history_collector::HistoryCollector;
 use crate::http::large_responses::{self, ResponseCache};
 use crate::requests::backend;
-use cluster_node::NodeHandle;
-use cluster_node::clock::Clock;
-use cluster_view::ViewContext;
+use wolfden_node::NodeHandle;
+use wolfden_node::clock::Clock;
+use wolfden_view::ViewContext;
 
 /// The API of a node, with the dashboard behind it.
 pub fn router(node: NodeHandle, auth: &Authenticator) -> Router {

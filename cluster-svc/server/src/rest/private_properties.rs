@@ -8,21 +8,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clusreg::FileTime;
-use cluster_api::built_in_values::netbios_name;
-use cluster_api::codes::control::{
-    CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
-    CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
-};
-use cluster_api::codes::win32;
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_api::registry::{Batch, Value, ValueType};
-use cluster_api::{Guid, NodeId, Operation, Refusal, RequestError};
-use cluster_engine::state::ClusterState;
-use cluster_view::request::JsonProperties;
-use cluster_view::role::{FieldView, PropertyTableView, value_text};
-use cluster_view::values::{from_json_inferred, from_json_lenient, to_json, to_sentence, type_name};
-use cluster_view::{ChoiceView, PropertyView, code_name, lookup};
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
@@ -31,6 +16,21 @@ use resapi_sys_mock::wide;
 use resmon::protocol::{ControlReply, DESCRIBE_PRIVATE_PROPERTIES};
 use serde_json::Value as Json;
 use tokio::time::Instant;
+use wolfden_api::built_in_values::netbios_name;
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
+    CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES,
+};
+use wolfden_api::codes::win32;
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value, ValueType};
+use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError};
+use wolfden_engine::state::ClusterState;
+use wolfden_view::request::JsonProperties;
+use wolfden_view::role::{FieldView, PropertyTableView, value_text};
+use wolfden_view::values::{from_json_inferred, from_json_lenient, to_json, to_sentence, type_name};
+use wolfden_view::{ChoiceView, PropertyView, code_name, lookup};
 
 use super::error::ApiResult;
 use super::forward::Hop;
@@ -388,7 +388,7 @@ fn check_storable(
 /// format follows from JSON.
 ///
 /// # Errors
-/// As [`cluster_view::values`]; 87 for the deletion of a required number.
+/// As [`wolfden_view::values`]; 87 for the deletion of a required number.
 fn to_entries(
     properties: &JsonProperties,
     known: &[Description],

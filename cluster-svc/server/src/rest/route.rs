@@ -12,11 +12,11 @@ use axum::extract::{Request, State};
 use axum::handler::Handler;
 use axum::middleware::from_fn;
 use axum::routing::{MethodFilter, MethodRouter, on};
-use cluster_api::Refusal;
-use cluster_engine::state::ClusterState;
-use cluster_view::ViewContext;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use wolfden_api::Refusal;
+use wolfden_engine::state::ClusterState;
+use wolfden_view::ViewContext;
 
 use super::change_plan::ChangePlan;
 use super::error::ApiResult;

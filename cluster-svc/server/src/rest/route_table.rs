@@ -1,7 +1,7 @@
 //! The table of all REST routes, and the router built from it.
 
 use axum::Router;
-use cluster_view::{KeyView, NoticeView, QuorumView, request};
+use wolfden_view::{KeyView, NoticeView, QuorumView, request};
 
 use super::handlers::{
     arbitration_steps, cloud_witness, cluster, commands, configuration, disks, entry_points, event_stream,
@@ -107,7 +107,7 @@ fn configuration_routes() -> Vec<Route> {
         route(Get, "/configuration", read, Consistency::Preferred, configuration::show).with_query(&["format"]),
         route(Put, "/configuration", write, Consistency::Required, configuration::apply)
             .with_any_body()
-            .with_response::<cluster_view::ConfigurationView>()
+            .with_response::<wolfden_view::ConfigurationView>()
             .with_query(&["dry_run", "exact"]),
     ]
 }
@@ -148,7 +148,7 @@ fn diagnostic_routes() -> Vec<Route> {
             Consistency::Preferred,
             change_plan::show_settled,
         )
-        .with_response::<cluster_view::Accepted>()
+        .with_response::<wolfden_view::Accepted>()
         .with_query(&["node", "group", "resource", "quorum", "wait"]),
         route(Get, "/events", "What happened, newest last", Consistency::Preferred, events_and_log::events)
             .with_response_schema(BodySchema::List(Type::of::<NoticeView>()))
@@ -178,7 +178,7 @@ fn diagnostic_routes() -> Vec<Route> {
             Consistency::Local,
             library_findings::list,
         )
-        .with_response_schema(BodySchema::List(Type::of::<cluster_view::FindingView>())),
+        .with_response_schema(BodySchema::List(Type::of::<wolfden_view::FindingView>())),
         route(
             Post,
             "/dll/check",
@@ -206,7 +206,7 @@ fn diagnostic_routes() -> Vec<Route> {
             Consistency::Local,
             browser_auth::create_link,
         )
-        .with_response::<cluster_view::DashboardLink>(),
+        .with_response::<wolfden_view::DashboardLink>(),
         route(Get, "/openapi.json", "This description", Consistency::Local, openapi::show),
         route(Get, METRICS_PATH, "Metrics for Prometheus", Consistency::Local, metrics::show)
             .with_response_schema(BodySchema::Text)

@@ -3,23 +3,23 @@
 
 use std::path::Path;
 
-use cluster_api::WindowsVersion;
-use cluster_engine::replica::StoredState;
-use cluster_engine::state::JoinClaim;
-use cluster_engine::state::properties::common;
-use cluster_node::clock::Clock;
-use cluster_node::lifecycle::process_files;
-use cluster_node::lifecycle::start::{self, NodeDirs};
-use cluster_node::log::LogWriter;
-use cluster_node::net::join::{self, JoinRequest};
-use cluster_node::net::wire::Membership;
-use cluster_node::security::cluster_secret::{SECRET_VARIABLE, Secret};
-use cluster_node::security::secret_rotation::Secrets;
-use cluster_node::store::backup;
-use cluster_node::store::copy_detection::{self, Provenance};
-use cluster_node::store::fork_cluster;
-use cluster_node::store::identity::{self, Identity};
 use serde::Deserialize;
+use wolfden_api::WindowsVersion;
+use wolfden_engine::replica::StoredState;
+use wolfden_engine::state::JoinClaim;
+use wolfden_engine::state::properties::common;
+use wolfden_node::clock::Clock;
+use wolfden_node::lifecycle::process_files;
+use wolfden_node::lifecycle::start::{self, NodeDirs};
+use wolfden_node::log::LogWriter;
+use wolfden_node::net::join::{self, JoinRequest};
+use wolfden_node::net::wire::Membership;
+use wolfden_node::security::cluster_secret::{SECRET_VARIABLE, Secret};
+use wolfden_node::security::secret_rotation::Secrets;
+use wolfden_node::store::backup;
+use wolfden_node::store::copy_detection::{self, Provenance};
+use wolfden_node::store::fork_cluster;
+use wolfden_node::store::identity::{self, Identity};
 
 use super::error::{BootstrapError, RestoredFolder, SecretError, ServiceError};
 use super::{RunOptions, rejoin};
@@ -59,7 +59,7 @@ pub(super) async fn establish_identity(
         if options.form || !options.join.is_empty() {
             return Err(BootstrapError::AlreadyMember { directory, node: identity.name.clone() }.into());
         }
-        if !cluster_api::names::same(&identity.name, &options.node) {
+        if !wolfden_api::names::same(&identity.name, &options.node) {
             let (stored, requested) = (identity.name.clone(), options.node.clone());
             return Err(BootstrapError::WrongNode { directory, stored, requested }.into());
         }
@@ -128,7 +128,7 @@ fn join_claim(options: &RunOptions, stored_identity: Option<&Identity>, folders:
         let was_node = (options.lab && options.rebuild) || folders.store.exists();
         return if was_node { JoinClaim::Returning { voter: None } } else { JoinClaim::New };
     };
-    if !cluster_api::names::same(&identity.name, &options.node) || copy_detection::is_from_another_machine(identity) {
+    if !wolfden_api::names::same(&identity.name, &options.node) || copy_detection::is_from_another_machine(identity) {
         return JoinClaim::New;
     }
     let provenance = copy_detection::detect(&folders.directory, identity);

@@ -5,9 +5,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cluster_node::NodeHandle;
-use cluster_node::log::LogWriter;
 use tokio::net::TcpListener;
+use wolfden_node::NodeHandle;
+use wolfden_node::log::LogWriter;
 
 use super::RESPONSE_DRAIN_TIMEOUT;
 use crate::http::HttpServer;

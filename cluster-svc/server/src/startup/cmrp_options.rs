@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use cluster_node::store::identity;
+use wolfden_node::store::identity;
 
 use super::RunOptions;
 use super::error::ServiceError;

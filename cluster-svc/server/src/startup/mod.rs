@@ -24,34 +24,34 @@ use std::time::Duration;
 
 use clap::Parser;
 use clusres::storage::device::StoragePath;
-use cluster_api::NodeId;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use wolfden_api::NodeId;
 
 use crate::cmrp::ForeignClients;
 use crate::http::{HttpServer, open_file_limit};
 use crate::rest::{Authenticator, read_only_token_check};
-use cluster_node::clock::Clock;
-use cluster_node::event_loop::NodeExit;
-use cluster_node::lifecycle::fencing::ServiceLock;
-use cluster_node::lifecycle::start::{self, NodeDirs, NodeOptions, claim_node_folder};
-use cluster_node::log::{LogThread, LogWriter};
-use cluster_node::net::join;
-use cluster_node::net::lab_endpoints;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::{api_tls, umask};
-use cluster_node::store::copy_detection::Origin;
-use cluster_node::store::force_quorum;
-use cluster_node::store::identity::{self, Identity, next_incarnation};
-use cluster_node::store::replace_store;
-use cluster_node::{LinkFaults, NodeHandle};
 pub use error::{ERROR_PREFIX, EXIT_BAD_DATA};
 use error::{Launcher, ServiceError};
 use public_endpoint::PublicEndpoint;
 pub use public_endpoint::{ClusterAddress, JOIN_TOKEN_LIFETIME, ParseClusterAddressError, join_token};
 use rejoin::RestartArgs;
 use shutdown::{ShutdownRequest, watch_shutdown};
+use wolfden_node::clock::Clock;
+use wolfden_node::event_loop::NodeExit;
+use wolfden_node::lifecycle::fencing::ServiceLock;
+use wolfden_node::lifecycle::start::{self, NodeDirs, NodeOptions, claim_node_folder};
+use wolfden_node::log::{LogThread, LogWriter};
+use wolfden_node::net::join;
+use wolfden_node::net::lab_endpoints;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::{api_tls, umask};
+use wolfden_node::store::copy_detection::Origin;
+use wolfden_node::store::force_quorum;
+use wolfden_node::store::identity::{self, Identity, next_incarnation};
+use wolfden_node::store::replace_store;
+use wolfden_node::{LinkFaults, NodeHandle};
 
 /// The options of `run`.
 #[derive(Clone, Debug, Parser)]
@@ -147,7 +147,7 @@ pub struct RunOptions {
     pub lab_cut: Vec<(u32, CutDirection)>,
     /// The Windows Server version that a new cluster emulates: 2012R2, 2016, 2019 or 2022 [default: 2022]
     #[arg(long, requires = "form", value_name = "VERSION")]
-    pub windows: Option<cluster_api::WindowsVersion>,
+    pub windows: Option<wolfden_api::WindowsVersion>,
     /// The heartbeat interval of a new cluster, in milliseconds (SameSubnetDelay and CrossSubnetDelay).
     #[arg(long, requires = "form", value_parser = clap::value_parser!(u32).range(250..=2000))]
     pub heartbeat: Option<u32>,
@@ -215,7 +215,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     open_file_limit::raise_limit();
     umask::restrict_to_owner();
     if options.lab {
-        cluster_node::lifecycle::panic_record::install_hook(&directory);
+        wolfden_node::lifecycle::panic_record::install_hook(&directory);
     }
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
@@ -251,8 +251,8 @@ pub fn init_tracing() {
     let filter = from_env.unwrap_or_else(|| Targets::new().with_default(tracing::Level::WARN));
     // Messages quote what clients have sent, which must not begin a line of its own or control the terminal.
     let fields = tracing_subscriber::fmt::format::debug_fn(|writer, field, value| match field.name() {
-        "message" => write!(writer, "{}", cluster_node::log::single_line(&format!("{value:?}"))),
-        name => write!(writer, " {name}={}", cluster_node::log::single_line(&format!("{value:?}"))),
+        "message" => write!(writer, "{}", wolfden_node::log::single_line(&format!("{value:?}"))),
+        name => write!(writer, " {name}={}", wolfden_node::log::single_line(&format!("{value:?}"))),
     });
     let output = tracing_subscriber::fmt::layer().fmt_fields(fields).with_writer(std::io::stderr);
     // Write errors, e.g. from a closed terminal, are ignored. A second call in the same process changes nothing.
@@ -516,7 +516,7 @@ fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Resul
         path.canonicalize()
     };
     // A node starts without storage that hangs, and reports it once it runs.
-    cluster_node::shared_storage::call(cluster_node::shared_storage::TIMEOUT, prepare)
+    wolfden_node::shared_storage::call(wolfden_node::shared_storage::TIMEOUT, prepare)
         .unwrap_or_else(|| std::path::absolute(shared))
 }
 
@@ -538,7 +538,7 @@ fn parse_link(text: &str) -> Result<(u32, CutDirection), ParseLinkError> {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::codes::events;
+    use wolfden_api::codes::events;
 
     use super::*;
 

@@ -8,18 +8,18 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use cluster_engine::state::ClusterState;
-use cluster_node::NodeHandle;
-use cluster_node::clock::Clock;
-use cluster_node::lifecycle::start::NodeDirs;
-use cluster_node::log::LogWriter;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::certificate_authority::{self, CertificateAuthority};
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::join_token::JoinToken;
-use cluster_node::store::identity::{self, Identity};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use wolfden_engine::state::ClusterState;
+use wolfden_node::NodeHandle;
+use wolfden_node::clock::Clock;
+use wolfden_node::lifecycle::start::NodeDirs;
+use wolfden_node::log::LogWriter;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::certificate_authority::{self, CertificateAuthority};
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::join_token::JoinToken;
+use wolfden_node::store::identity::{self, Identity};
 
 use super::RunOptions;
 use super::error::{BindError, ServiceError};

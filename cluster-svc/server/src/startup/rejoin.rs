@@ -11,15 +11,15 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::Duration;
 
-use cluster_engine::state::JoinClaim;
-use cluster_node::LinkFaults;
-use cluster_node::event_loop::Rejoin;
-use cluster_node::log::LogWriter;
-use cluster_node::net::join::{self, JoinRequest};
-use cluster_node::net::start_request::StartMode;
-use cluster_node::net::wire::Membership;
-use cluster_node::security::umask;
-use cluster_node::store::identity::Identity;
+use wolfden_engine::state::JoinClaim;
+use wolfden_node::LinkFaults;
+use wolfden_node::event_loop::Rejoin;
+use wolfden_node::log::LogWriter;
+use wolfden_node::net::join::{self, JoinRequest};
+use wolfden_node::net::start_request::StartMode;
+use wolfden_node::net::wire::Membership;
+use wolfden_node::security::umask;
+use wolfden_node::store::identity::Identity;
 
 use super::RunOptions;
 
@@ -128,8 +128,8 @@ pub(super) async fn rejoin(sponsors: &[String], identity: &Identity, address: &s
 mod tests {
     use super::*;
     use clap::Parser;
-    use cluster_api::NodeId;
-    use cluster_engine::Lineage;
+    use wolfden_api::NodeId;
+    use wolfden_engine::Lineage;
 
     #[test]
     fn restart_keeps_the_options_and_adds_rejoin() {

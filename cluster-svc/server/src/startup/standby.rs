@@ -1,11 +1,11 @@
-//! The process of a node whose cluster was stopped: it waits for `cluster start` (`cluster_node::net::start_request`).
+//! The process of a node whose cluster was stopped: it waits for `cluster start` (`wolfden_node::net::start_request`).
 
-use cluster_node::clock::Clock;
-use cluster_node::lifecycle::fencing::ServiceLock;
-use cluster_node::lifecycle::start::NodeDirs;
-use cluster_node::log::LogWriter;
-use cluster_node::net::start_request::{self, StartMode};
-use cluster_node::store::identity::Identity;
+use wolfden_node::clock::Clock;
+use wolfden_node::lifecycle::fencing::ServiceLock;
+use wolfden_node::lifecycle::start::NodeDirs;
+use wolfden_node::log::LogWriter;
+use wolfden_node::net::start_request::{self, StartMode};
+use wolfden_node::store::identity::Identity;
 
 use super::error::{BootstrapError, ServiceError};
 use super::{RunOptions, listen_addresses, print_line};

@@ -88,7 +88,7 @@ impl AddressRecord {
 
 impl NameRecord {
     fn is_known_as(&self, name: &str) -> bool {
-        let is_same = |candidate: &str| cluster_api::names::same(candidate, name);
+        let is_same = |candidate: &str| wolfden_api::names::same(candidate, name);
         is_same(&self.name) || is_same(&self.dns_name) || self.aliases.iter().any(|alias| is_same(alias))
     }
 }

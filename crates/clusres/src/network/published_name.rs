@@ -3,10 +3,10 @@
 //! There is no DNS or NetBIOS to register with. A name is a claim in the shared directory, where dependent
 //! resources find it (see [`crate::network::claim_records`]).
 
-use cluster_api::built_in_values::netbios_name;
 use resapi::codes::{events, win32};
 use resapi::properties::Key;
 use resapi::{Context, Error, Result};
+use wolfden_api::built_in_values::netbios_name;
 
 use crate::claim_files::{self, Claim, HeldClaim};
 use crate::network::claim_records::{self, NameRecord};
@@ -116,10 +116,10 @@ impl PublishedName {
 
 /// Validates a network name and returns it trimmed.
 fn check_name(name: &str, node: &str) -> Result<String> {
-    let name = cluster_api::built_in_values::network_name(name).map_err(|advice| {
+    let name = wolfden_api::built_in_values::network_name(name).map_err(|advice| {
         Error::new(win32::ERROR_INVALID_NAME, format!("the network name `{name}` is invalid; {advice}"))
     })?;
-    if cluster_api::names::same(name, node) {
+    if wolfden_api::names::same(name, node) {
         let text = format!("{name} is the name of this node; set the private property Name to another name");
         return Err(Error::new(win32::ERROR_DUP_NAME, text).with_event(events::RES_NETNAME_DUPLICATE, &[&name]));
     }

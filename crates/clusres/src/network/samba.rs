@@ -165,7 +165,7 @@ impl Samba {
     }
 
     fn share_file(&self, share: &str) -> PathBuf {
-        self.folder.join(format!("{}.share", crate::environment::encode_file_name(&cluster_api::names::fold(share))))
+        self.folder.join(format!("{}.share", crate::environment::encode_file_name(&wolfden_api::names::fold(share))))
     }
 
     /// Applies `change` under a lock, regenerates the file with all shares, and has Samba reload it.

@@ -3,9 +3,9 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use cluster_api::built_in_values;
 use resapi::codes::{events, win32};
 use resapi::{Error, Result};
+use wolfden_api::built_in_values;
 
 /// An address and its network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

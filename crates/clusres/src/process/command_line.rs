@@ -58,7 +58,7 @@ pub(crate) fn parse_environment(lines: &[String]) -> Result<Vec<(String, String)
 }
 
 fn parse_assignment(line: &str) -> Result<(String, String)> {
-    match cluster_api::built_in_values::variable(line) {
+    match wolfden_api::built_in_values::variable(line) {
         Ok((name, value)) => Ok((name.to_owned(), value.to_owned())),
         Err(_) => Err(Error::new(
             win32::ERROR_INVALID_PARAMETER,

@@ -149,7 +149,7 @@ enum SignalTarget {
 
 impl GuardedProgram {
     fn start(options: &GuardOptions) -> io::Result<GuardedProgram> {
-        let network_name = std::env::var_os(cluster_api::names::NETWORK_NAME_VARIABLE).unwrap_or_default();
+        let network_name = std::env::var_os(wolfden_api::names::NETWORK_NAME_VARIABLE).unwrap_or_default();
         if !options.spares_daemons && !network_name.is_empty() {
             extras::set_private_hostname(&network_name);
         }

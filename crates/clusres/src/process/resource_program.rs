@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
-use cluster_api::failure_event::FailureEvent;
 use resapi::codes::win32;
 use resapi::{Error, Guard, Log, Result, Worker};
+use wolfden_api::failure_event::FailureEvent;
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity::{self, LeftOver};
 

@@ -33,7 +33,7 @@ pub(crate) struct ServiceUnit {
 pub(crate) fn find_unit(shared_dir: &Path, name: &str) -> Option<PathBuf> {
     let files = fs::read_dir(environment::services_dir(shared_dir)).ok()?.flatten().map(|file| file.path());
     files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION)).find(|path| {
-        path.file_stem().and_then(|stem| stem.to_str()).is_some_and(|stem| cluster_api::names::same(stem, name))
+        path.file_stem().and_then(|stem| stem.to_str()).is_some_and(|stem| wolfden_api::names::same(stem, name))
     })
 }
 

@@ -3,10 +3,10 @@
 
 use std::sync::OnceLock;
 
-use cluster_api::reservation::Reservation;
 use resapi::codes::win32;
 use resapi::{Error, Result};
 use serde::{Deserialize, Serialize};
+use wolfden_api::reservation::Reservation;
 
 /// The code of the query to the service; no control code has this number. Its input is a [`ReservationRequest`] and its output
 /// an optional [`ReservationVersion`], as JSON.

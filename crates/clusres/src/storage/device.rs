@@ -10,11 +10,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-pub use cluster_api::device::CUT_FILE;
-use cluster_api::device::{CUT_DEVICES_FILE, LINK_FILE, UNREACHABLE, folder_name};
-use cluster_api::link::LinkQuality;
 use resapi::codes::win32;
 use resapi::{Error, Result};
+pub use wolfden_api::device::CUT_FILE;
+use wolfden_api::device::{CUT_DEVICES_FILE, LINK_FILE, UNREACHABLE, folder_name};
+use wolfden_api::link::LinkQuality;
 use wolfden_os::{atomic_files, private_files};
 
 use crate::environment;
@@ -169,7 +169,7 @@ impl DiskSelector {
         if id.is_empty() {
             return Err(not_found("neither DiskPath nor Signature is set; set DiskPath".to_owned()));
         }
-        disk_info::find_name(shared_dir, |disk| id.parse::<cluster_api::Guid>() == Ok(disk.id))
+        disk_info::find_name(shared_dir, |disk| id.parse::<wolfden_api::Guid>() == Ok(disk.id))
             .ok_or_else(|| not_found(format!("no disk has the DiskIdGuid {id}; see `cluster disk list`")))
     }
 }

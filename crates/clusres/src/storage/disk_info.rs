@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use cluster_api::Guid;
 use resapi::codes::{control, win32};
 use resapi::property_list::{build_values, syntax};
 use resapi::{Control, Error, Result, Value};
+use wolfden_api::Guid;
 
 use crate::environment;
 use crate::storage::device::{self, DiskSelector};
@@ -130,7 +130,7 @@ impl DiskIdentity {
         let name = path.components().collect::<PathBuf>().display().to_string();
         let signature = match u32::from_str_radix(&name, 16) {
             Ok(signature) if name.len() == 8 && signature != 0 => signature,
-            _ => cluster_api::digest(cluster_api::DIGEST_BASIS, name.as_bytes()).max(1),
+            _ => wolfden_api::digest(wolfden_api::DIGEST_BASIS, name.as_bytes()).max(1),
         };
         DiskIdentity { id: id_for_name(&name), name, signature }
     }

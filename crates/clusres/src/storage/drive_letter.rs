@@ -25,7 +25,7 @@ const PREFIX_DRIVES: &str = "wine/dosdevices";
 /// `ERROR_INVALID_PARAMETER` for anything else, and for the reserved letters.
 pub(crate) fn parse_letter(text: &str) -> Result<Option<char>> {
     let text = text.trim();
-    let letter = (!text.is_empty()).then(|| cluster_api::built_in_values::drive_letter(text)).transpose();
+    let letter = (!text.is_empty()).then(|| wolfden_api::built_in_values::drive_letter(text)).transpose();
     letter.map_err(|advice| {
         Error::new(win32::ERROR_INVALID_PARAMETER, format!("the property Drive is `{text}`; {advice}"))
     })

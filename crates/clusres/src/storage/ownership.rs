@@ -1,7 +1,7 @@
 //! Real-time ownership of a shared disk or share: challenges for it, defends it on a dedicated thread, detects its
 //! loss.
 //!
-//! The rules are in [`cluster_api::reservation`]; this file adds a monotonic clock, a thread and a way to stop. Used by the
+//! The rules are in [`wolfden_api::reservation`]; this file adds a monotonic clock, a thread and a way to stop. Used by the
 //! Physical Disk and the File Share Witness. `acquire` blocks; every other method may be called meanwhile, and
 //! `release` cancels it.
 //!
@@ -12,9 +12,9 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use cluster_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged};
 use resapi::codes::win32;
 use resapi::{Error, Result};
+use wolfden_api::reservation::{ArbitrationTiming, Challenge, ChallengeStep, Contender, DefenceTimer, Holder, logged};
 use wolfden_os::lab_clock::Instant;
 
 use crate::storage::reservation_store::ReservationStore;

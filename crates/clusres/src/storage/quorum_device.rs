@@ -3,10 +3,10 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use cluster_api::failure_event::FailureEvent;
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
 use resapi::{Context, Error, FailureNotice, Log, QuorumLost, Result, Worker};
+use wolfden_api::failure_event::FailureEvent;
+use wolfden_api::reservation::ArbitrationTiming;
 
 use crate::storage::ownership::{OnLost, Ownership};
 use crate::storage::reservation_store::ReservationStore;

@@ -12,9 +12,9 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use cluster_api::reservation::Reservation;
 use resapi::codes::win32;
 use resapi::{Error, Result};
+use wolfden_api::reservation::Reservation;
 use wolfden_os::atomic_files;
 
 use crate::storage::cloud_reservation::{self, ReservationRequest, ReservationVersion};
@@ -167,7 +167,7 @@ impl ReservationStore {
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::reservation::Contender;
+    use wolfden_api::reservation::Contender;
 
     use super::*;
 

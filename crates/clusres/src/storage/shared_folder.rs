@@ -34,7 +34,7 @@ pub(crate) fn open_disk(base: &Path, text: &str) -> Result<PathBuf, FolderError>
 fn open_with_mode(base: &Path, text: &str, mode: u32) -> Result<PathBuf, FolderError> {
     let path = Path::new(text);
     if path.is_relative() {
-        cluster_api::built_in_values::folder(text).map_err(|_| FolderError::LeavesSharedDirectory)?;
+        wolfden_api::built_in_values::folder(text).map_err(|_| FolderError::LeavesSharedDirectory)?;
         let path = base.join(path);
         searchable_dirs::create(&path, mode).map_err(FolderError::Io)?;
         return Ok(path);

@@ -8,9 +8,9 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use cluster_api::registry::DEVICE_SIGNATURE;
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Result, Value};
+use wolfden_api::registry::DEVICE_SIGNATURE;
 use wolfden_os::atomic_files;
 
 use crate::resource_instance::Instance;

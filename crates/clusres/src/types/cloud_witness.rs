@@ -1,10 +1,10 @@
 //! Cloud Witness: one vote stored in a blob (docs/guides/cloud-witness.md). It is arbitrated for as a File Share Witness is: the owner
 //! defends a reservation, and other nodes wait `ArbitrationDelayMs` before they take it.
 
-use cluster_api::codes::events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE as EVENT_UNREACHABLE;
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
+use wolfden_api::codes::events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE as EVENT_UNREACHABLE;
+use wolfden_api::reservation::ArbitrationTiming;
 
 use crate::resource_instance::Instance;
 use crate::storage::quorum_device::QuorumDevice;

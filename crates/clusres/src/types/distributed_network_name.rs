@@ -126,7 +126,7 @@ impl DistributedNetworkName {
         let members: Vec<Member> = claim_files::live_records(&self.claim_path("").folder, EXTENSION)?;
         let mut addresses = Vec::new();
         for (node, default_address) in members {
-            let entry = overrides.iter().find(|(name, _)| cluster_api::names::same(name.trim(), &node));
+            let entry = overrides.iter().find(|(name, _)| wolfden_api::names::same(name.trim(), &node));
             let address = entry.map_or(default_address, |(_, address)| address.trim().to_owned());
             if address.parse::<std::net::IpAddr>().is_err() {
                 let text = format!(

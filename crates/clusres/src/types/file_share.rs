@@ -181,7 +181,7 @@ fn config_section(name: &str, folder: &Path) -> Result<String> {
 }
 
 fn check_name(name: &str) -> Result<String> {
-    cluster_api::built_in_values::share_name(name).map(str::to_owned).map_err(|advice| {
+    wolfden_api::built_in_values::share_name(name).map(str::to_owned).map_err(|advice| {
         let text = format!("`{name}` cannot be the name of a share; set ShareName again, and {advice}");
         Error::new(win32::ERROR_INVALID_NAME, text)
     })

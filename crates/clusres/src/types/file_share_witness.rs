@@ -1,15 +1,15 @@
 //! File Share Witness: one vote stored on a share (reference 09.2, 07.5).
 //!
 //! The owner keeps `<SharePath>/<id>/Witness.log` locked. A file server revokes an unresponsive client's lock; a folder
-//! has no server, so the owner also defends a reservation (see [`cluster_api::reservation`]) in the same folder, and that is
+//! has no server, so the owner also defends a reservation (see [`wolfden_api::reservation`]) in the same folder, and that is
 //! authoritative. Other nodes wait `ArbitrationDelay` before taking the witness, which favours the current owner.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Properties, QuorumLost, ResourceType, Result, Worker};
+use wolfden_api::reservation::ArbitrationTiming;
 use wolfden_os::atomic_files::LockedFile;
 
 use crate::resource_instance::Instance;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi::codes::events;
 use resapi::{Context, Error, Properties, ResourceType, Result, ResultExt, Value, Worker};
+use wolfden_api::names::NETWORK_NAME_VARIABLES;
 
 use crate::network::address_mapping::ProgramAddresses;
 use crate::process::command_line;

@@ -7,10 +7,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_api::codes::events::RES_GENSVC_FAILED_AFTER_START;
-use cluster_api::names::NETWORK_NAME_VARIABLES;
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Properties, ResourceType, Result, Worker};
+use wolfden_api::codes::events::RES_GENSVC_FAILED_AFTER_START;
+use wolfden_api::names::NETWORK_NAME_VARIABLES;
 
 use crate::environment;
 use crate::network::address_mapping::ProgramAddresses;

@@ -6,9 +6,9 @@
 
 use std::path::PathBuf;
 
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
 use resapi::{Context, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Worker};
+use wolfden_api::reservation::ArbitrationTiming;
 use wolfden_os::atomic_files;
 
 use crate::environment;
@@ -94,7 +94,7 @@ impl LocalQuorum {
             atomic_files::publish_new(&file, env.node.as_bytes())?;
         }
         let node = std::fs::read_to_string(&file)?;
-        if !cluster_api::names::same(&node, &env.node) {
+        if !wolfden_api::names::same(&node, &env.node) {
             let text = format!(
                 "this quorum belongs to node {node} alone; a cluster with several nodes needs a Physical Disk or a File Share Witness"
             );

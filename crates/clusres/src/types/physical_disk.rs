@@ -1,6 +1,6 @@
 //! Physical Disk: a folder that all nodes see and one node at a time owns (reference 09.2, 07.4).
 //!
-//! Ownership is a persistent reservation stored on the disk itself (see [`cluster_api::reservation`]). Online and Arbitrate
+//! Ownership is a persistent reservation stored on the disk itself (see [`wolfden_api::reservation`]). Online and Arbitrate
 //! challenge for it and then defend it every `DiskArbInterval`; Offline, Release and Terminate give it up. A node that
 //! loses it involuntarily fails the resource (event 1038) and, when the disk is the quorum resource, tells the Cluster
 //! service.
@@ -21,14 +21,14 @@ use std::sync::Arc;
 
 use std::time::Duration;
 
-use cluster_api::Guid;
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::control::{
     CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE,
     CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
 use resapi::codes::{events, win32};
 use resapi::{Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value, Worker};
+use wolfden_api::Guid;
+use wolfden_api::reservation::ArbitrationTiming;
 use wolfden_os::timed_calls::TimedCalls;
 
 use crate::resource_instance::Instance;

@@ -1,13 +1,13 @@
 //! Storage Pool: a folder of virtual disks that one node at a time owns. Each is a Physical Disk that depends on the pool, with a
 //! `DiskPath` below it: `pool1/disk1`.
 //!
-//! Ownership is a reservation, as for a disk (see [`cluster_api::reservation`]).
+//! Ownership is a reservation, as for a disk (see [`wolfden_api::reservation`]).
 
 use std::path::PathBuf;
 
-use cluster_api::reservation::ArbitrationTiming;
 use resapi::codes::win32;
 use resapi::{Context, Error, Properties, ResourceClass, ResourceType, Result, Worker};
+use wolfden_api::reservation::ArbitrationTiming;
 
 use crate::resource_instance::Instance;
 use crate::storage::quorum_device::QuorumDevice;

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-use cluster_api::simulation::Report;
+use wolfden_api::simulation::Report;
 
 use super::clock::{current_worker, interruptible};
 use super::scheduler;

@@ -1,10 +1,10 @@
-//! The device as a resource type uses it. Its rules are in [`cluster_api::device`].
+//! The device as a resource type uses it. Its rules are in [`wolfden_api::device`].
 
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER};
-use cluster_api::device::{DeviceAnswer, DeviceRequest, Initiator, MAX_RECORD_BYTES, MAX_RECORDS};
+use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER};
+use wolfden_api::device::{DeviceAnswer, DeviceRequest, Initiator, MAX_RECORD_BYTES, MAX_RECORDS};
 
 use super::real_device::{self, DeviceBackend};
 use crate::{Context, Error, Result};

@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use cluster_api::codes::win32::{ERROR_INVALID_DATA, ERROR_NOT_READY, ERROR_TIMEOUT};
-use cluster_api::device::{
+use wolfden_api::codes::win32::{ERROR_INVALID_DATA, ERROR_NOT_READY, ERROR_TIMEOUT};
+use wolfden_api::device::{
     CUT_DEVICES_FILE, CUT_FILE, DeviceAnswer, DeviceRequest, DeviceState, Initiator, LINK_FILE, UNREACHABLE,
 };
-use cluster_api::fields::Fields;
+use wolfden_api::fields::Fields;
 
 use super::real_device::DeviceBackend;
 use crate::{Error, Result};

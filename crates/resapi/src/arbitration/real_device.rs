@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use cluster_api::codes::win32::ERROR_NOT_SUPPORTED;
-use cluster_api::device::{DeviceAnswer, DeviceRequest, DeviceState, Initiator, folder_name};
+use wolfden_api::codes::win32::ERROR_NOT_SUPPORTED;
+use wolfden_api::device::{DeviceAnswer, DeviceRequest, DeviceState, Initiator, folder_name};
 
 use super::folder_device::FolderDevice;
 use crate::{Context, Error, Result};

@@ -10,9 +10,9 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_NOT_READY, ERROR_TIMEOUT};
-use cluster_api::device::{DeviceAnswer, DeviceRequest, Initiator};
-use cluster_api::simulation::{Outcome, Report};
+use wolfden_api::codes::win32::{ERROR_NOT_READY, ERROR_TIMEOUT};
+use wolfden_api::device::{DeviceAnswer, DeviceRequest, Initiator};
+use wolfden_api::simulation::{Outcome, Report};
 
 use crate::ffi::simulation::voluntary_switches;
 use crate::{Error, Result};

@@ -6,8 +6,8 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 use resapi_sys_mock::abi::{BOOL, HANDLE, LPCWSTR, RESID};
+use wolfden_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 
 use super::entry_points::{resource_control, type_control};
 use super::instance_table;

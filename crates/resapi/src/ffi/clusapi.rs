@@ -4,11 +4,11 @@
 use core::ffi::c_void;
 use std::ptr::{null, null_mut};
 
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_RESOURCE_TYPE;
-use cluster_api::codes::win32::{ERROR_GEN_FAILURE, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{ClusterResourceOnline, ClusterResourceStateUnknown};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_RESOURCE_TYPE;
+use wolfden_api::codes::win32::{ERROR_GEN_FAILURE, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS};
 
 /// `CLUSTER_RESOURCE_ENUM_DEPENDS`.
 const ENUM_DEPENDS: u32 = 1;

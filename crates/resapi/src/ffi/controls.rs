@@ -2,12 +2,12 @@
 //!
 //! These are handled before the type's own `control` is called, so all types respond alike.
 
-use cluster_api::codes::control::{self, *};
-use cluster_api::codes::win32::{
-    ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
-};
 use resapi_sys_mock::property_list::{self, DESCRIBE_PROPERTY_TABLE, Description, Value, syntax};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::control::{self, *};
+use wolfden_api::codes::win32::{
+    ERROR_INVALID_DATA, ERROR_INVALID_FUNCTION, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
+};
 
 use super::catch_panic;
 use super::type_descriptor::{DynResource, TypeDescriptor};

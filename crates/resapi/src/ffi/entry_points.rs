@@ -3,11 +3,11 @@
 use core::ffi::c_void;
 use std::sync::Arc;
 
-use cluster_api::codes::win32::{
-    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
-};
 use resapi_sys_mock::abi::{BOOL, HANDLE, HKEY, LPCWSTR, PQUORUM_RESOURCE_LOST, RESID, RESOURCE_HANDLE};
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::{
+    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA, ERROR_SUCCESS,
+};
 
 use super::controls::ControlResponse;
 use super::host::host;

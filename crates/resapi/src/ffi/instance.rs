@@ -11,11 +11,11 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{
     CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline, ClusterResourceOfflinePending,
     ClusterResourceOnline, ClusterResourceOnlinePending, LOG_ERROR, RESOURCE_HANDLE,
 };
+use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS};
 
 use super::catch_panic;
 use super::controls::{self, ControlResponse};

@@ -36,8 +36,8 @@ pub use startup::{TypeEntry, startup, startup_ex, startup_ex_for, type_names};
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use cluster_api::codes::win32::ERROR_EXCEPTION_IN_RESOURCE_CALL;
-use cluster_api::simulation::Report;
+use wolfden_api::codes::win32::ERROR_EXCEPTION_IN_RESOURCE_CALL;
+use wolfden_api::simulation::Report;
 
 use crate::arbitration::scheduler;
 use crate::{Error, Result};

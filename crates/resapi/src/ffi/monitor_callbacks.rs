@@ -4,9 +4,6 @@ use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
-use cluster_api::codes::win32::ERROR_NOT_SUPPORTED;
-use cluster_api::failure_event::FailureEvent;
-use cluster_api::simulation::Report;
 use resapi_sys_mock::abi::{
     CLRES_CALLBACK_FUNCTION_TABLE, CLUSTER_RESOURCE_STATE, ClusterResourceOfflinePending, ClusterResourceOnlinePending,
     FAILURE_TYPE_EMBEDDED, HANDLE, LOG_LEVEL, LOG_LINE_MAX_CHARS, PEND_CONTROL_CALL, PEND_TYPE_CONTROL_CALL,
@@ -15,6 +12,9 @@ use resapi_sys_mock::abi::{
     ResourceExitStateTerminate,
 };
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::ERROR_NOT_SUPPORTED;
+use wolfden_api::failure_event::FailureEvent;
+use wolfden_api::simulation::Report;
 
 use crate::Error;
 use crate::arbitration::scheduler;

@@ -1,4 +1,4 @@
-//! How the simulator reaches the types of a library: the export `WolfdenSimulate` ([`cluster_api::simulation`]).
+//! How the simulator reaches the types of a library: the export `WolfdenSimulate` ([`wolfden_api::simulation`]).
 //!
 //! An instance is the same [`Instance`] as in a monitor. It has no cluster registry and no providers.
 
@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_INVALID_PARAMETER, ERROR_OPERATION_ABORTED, ERROR_RESOURCE_FAILED, ERROR_SUCCESS,
 };
-use cluster_api::fields::Fields;
-use cluster_api::simulation::{Command, Entry, Message, Report, VERSION};
+use wolfden_api::fields::Fields;
+use wolfden_api::simulation::{Command, Entry, Message, Report, VERSION};
 
 use super::TypeEntry;
 use super::instance::Instance;
@@ -69,7 +69,7 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
             })
             .collect(),
         Command::Open { type_name, initiator, properties, now_ms, is_watched } => {
-            match entries.iter().find(|entry| cluster_api::names::same(entry.name, &type_name)) {
+            match entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name)) {
                 Some(entry) => open((entry.descriptor)(), &Scheduler::new(initiator, is_watched), properties, now_ms),
                 None => vec![Report::Refused { text: format!("there is no type '{type_name}'") }],
             }

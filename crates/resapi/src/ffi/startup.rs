@@ -1,15 +1,15 @@
 //! `Startup` and `StartupEx`: which types this library has, and their static function tables in four versions.
 
-use cluster_api::codes::win32::{
-    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_PARAMETER, ERROR_REVISION_MISMATCH,
-    ERROR_SUCCESS,
-};
 use resapi_sys_mock::abi::{
     CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS, CLRES_V3_FUNCTIONS,
     CLRES_V4_FUNCTIONS, CLRES_VERSION_V1_00, CLRES_VERSION_V2_00, CLRES_VERSION_V3_00, CLRES_VERSION_V4_00, LPCWSTR,
     PARBITRATE_ROUTINE, PLOG_EVENT_ROUTINE, PRELEASE_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE,
 };
 use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::{
+    ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INTERNAL_ERROR, ERROR_INVALID_PARAMETER, ERROR_REVISION_MISMATCH,
+    ERROR_SUCCESS,
+};
 
 use super::monitor_callbacks::Callbacks;
 use super::type_descriptor::TypeDescriptor;
@@ -204,7 +204,7 @@ unsafe fn select_table(
         if table.is_null() {
             return ERROR_INVALID_PARAMETER;
         }
-        let exact_match = entries.iter().find(|entry| cluster_api::names::same(entry.name, &type_name));
+        let exact_match = entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name));
         let Some(entry) = exact_match.or_else(|| entries.iter().find(|entry| entry.name == ANY_TYPE)) else {
             return ERROR_CLUSTER_RESNAME_NOT_FOUND;
         };

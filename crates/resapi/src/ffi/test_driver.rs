@@ -5,13 +5,13 @@
 
 use core::ffi::c_void;
 
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_MORE_DATA};
 use resapi_sys_mock::abi::{
     BOOL, CLRES_CALLBACK_FUNCTION_TABLE, CLRES_FUNCTION_TABLE, CLRES_V1_FUNCTIONS, CLRES_VERSION_V1_00, FAILURE_TYPE,
     HANDLE, HKEY, RESID, RESOURCE_HANDLE, RESOURCE_STATUS_EX,
 };
 use resapi_sys_mock::host::HostTable;
 use resapi_sys_mock::{log_event, wide};
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_MORE_DATA};
 
 use super::{TypeEntry, bind_host, startup_ex};
 use crate::ResourceType;

@@ -3,10 +3,10 @@
 use core::ffi::c_void;
 use std::sync::Mutex;
 
-use cluster_api::codes::control::{
+use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, CLUSCTL_RESOURCE_UNKNOWN,
 };
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_IO_PENDING, ERROR_MORE_DATA,
     ERROR_REVISION_MISMATCH,
 };

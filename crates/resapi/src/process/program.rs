@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_TIMEOUT;
+use wolfden_api::codes::win32::ERROR_TIMEOUT;
 
 use super::running::Running;
 use super::{Exit, Signal};

@@ -7,7 +7,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_PATH_NOT_FOUND, ERROR_PROCESS_ABORTED};
+use wolfden_api::codes::win32::{ERROR_PATH_NOT_FOUND, ERROR_PROCESS_ABORTED};
 
 use super::{Exit, Program, Signal};
 use crate::ffi::child::{self, Control};

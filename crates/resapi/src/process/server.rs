@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_TIMEOUT;
+use wolfden_api::codes::win32::ERROR_TIMEOUT;
 
 use super::Program;
 use super::running::Running;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use cluster_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_NOT_READY};
 use resapi_sys_mock::property_list::Value;
+use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_NOT_READY};
 
 use super::table::{self, Property};
 use crate::{Error, RegistryKey, Result};
@@ -40,7 +40,7 @@ impl Stored {
 
     /// The value stored under a name, declared or not, or `None`.
     pub fn get(&self, name: &str) -> Option<Value> {
-        self.read().get(&cluster_api::names::fold(name)).map(|(_, value)| value.clone())
+        self.read().get(&wolfden_api::names::fold(name)).map(|(_, value)| value.clone())
     }
 
     /// Names and values of everything stored that the table does not declare.
@@ -85,7 +85,7 @@ impl Stored {
             let Some((_, raw)) = all.iter().find(|(name, _)| property.has_name(name)) else { continue };
             match property.decode_stored(raw) {
                 Ok(value) => {
-                    stored.insert(cluster_api::names::fold(property.name), (property.name.to_owned(), value));
+                    stored.insert(wolfden_api::names::fold(property.name), (property.name.to_owned(), value));
                 }
                 Err(failure) => first_error = first_error.or(Some(failure)),
             }
@@ -93,7 +93,7 @@ impl Stored {
         if self.inner.accepts_unknown {
             for (name, value) in parameters.values()? {
                 if self.property(&name).is_none() {
-                    stored.insert(cluster_api::names::fold(&name), (name, value));
+                    stored.insert(wolfden_api::names::fold(&name), (name, value));
                 }
             }
         }
@@ -135,8 +135,8 @@ impl Stored {
     pub(crate) fn update_cached(&self, name: &str, value: Option<&Value>) {
         let mut stored = self.inner.stored.write().unwrap_or_else(PoisonError::into_inner);
         match value {
-            Some(value) => stored.insert(cluster_api::names::fold(name), (name.to_owned(), value.clone())),
-            None => stored.remove(&cluster_api::names::fold(name)),
+            Some(value) => stored.insert(wolfden_api::names::fold(name), (name.to_owned(), value.clone())),
+            None => stored.remove(&wolfden_api::names::fold(name)),
         };
     }
 

@@ -2,12 +2,12 @@
 //!
 //! The table decides what the control codes list, what a SET accepts (reference 04), and what forms and `--help` show.
 
-use cluster_api::codes::win32::{
-    ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
-};
 use resapi_sys_mock::abi::{REG_DWORD, REG_EXPAND_SZ};
 use resapi_sys_mock::host;
 use resapi_sys_mock::property_list::{Choice, Description, Entry, Format, Value};
+use wolfden_api::codes::win32::{
+    ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, ERROR_INVALID_DATA, ERROR_INVALID_PARAMETER,
+};
 
 use crate::{Error, Result};
 
@@ -160,7 +160,7 @@ impl Property {
     }
 
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        cluster_api::names::same(self.name, name)
+        wolfden_api::names::same(self.name, name)
     }
 
     pub(crate) fn format(&self) -> Format {
@@ -284,7 +284,7 @@ impl Property {
             }
             (Kind::Text { default }, Value::Sz(text)) if !self.choices.is_empty() => {
                 let choice =
-                    self.choices.iter().copied().chain([default]).find(|choice| cluster_api::names::same(choice, text));
+                    self.choices.iter().copied().chain([default]).find(|choice| wolfden_api::names::same(choice, text));
                 let choice = choice.ok_or_else(|| refuse(text, format!("one of {}", self.choices.join(", "))))?;
                 Ok(Value::Sz(choice.to_owned()))
             }

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
+use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
 use crate::{Error, Result, Value};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_NO_MORE_ITEMS};
 use resapi_sys_mock::host::{Host, HostTable, Value, table};
+use wolfden_api::codes::win32::{ERROR_BAD_PATHNAME, ERROR_FILE_NOT_FOUND, ERROR_INVALID_HANDLE, ERROR_NO_MORE_ITEMS};
 
 use super::mock_cluster::MockCluster;
 
@@ -87,7 +87,7 @@ impl State {
         if path.split('\\').any(str::is_empty) {
             return Err(ERROR_BAD_PATHNAME);
         }
-        Ok(format!("{base}\\{}", cluster_api::names::fold(path)))
+        Ok(format!("{base}\\{}", wolfden_api::names::fold(path)))
     }
 }
 
@@ -96,7 +96,7 @@ impl MemoryHost {
     pub(crate) fn create_resource(id: isize) -> usize {
         let mut state = HOST.lock();
         let name = format!("Resources\\{id}");
-        let path = cluster_api::names::fold(&name);
+        let path = wolfden_api::names::fold(&name);
         state.keys.insert(path.clone(), Key { name, values: BTreeMap::new() });
         state.open(path)
     }
@@ -168,7 +168,7 @@ impl Host for MemoryHost {
         let is_new = !state.keys.contains_key(&full);
         let mut level = state.path(key)?;
         for name in path.split('\\').filter(|name| !name.is_empty()) {
-            level = format!("{level}\\{}", cluster_api::names::fold(name));
+            level = format!("{level}\\{}", wolfden_api::names::fold(name));
             state.keys.entry(level.clone()).or_insert_with(|| Key { name: name.to_owned(), ..Key::default() });
         }
         Ok((state.open(full), is_new))
@@ -181,18 +181,18 @@ impl Host for MemoryHost {
     fn query_value(&self, key: usize, name: &str) -> Result<Value, u32> {
         let state = self.lock();
         let values = &state.key(key)?.values;
-        values.get(&cluster_api::names::fold(name)).map(|(_, value)| value.clone()).ok_or(ERROR_FILE_NOT_FOUND)
+        values.get(&wolfden_api::names::fold(name)).map(|(_, value)| value.clone()).ok_or(ERROR_FILE_NOT_FOUND)
     }
 
     fn set_value(&self, key: usize, name: &str, value: Value) -> Result<(), u32> {
         let mut state = self.lock();
-        state.key_mut(key)?.values.insert(cluster_api::names::fold(name), (name.to_owned(), value));
+        state.key_mut(key)?.values.insert(wolfden_api::names::fold(name), (name.to_owned(), value));
         Ok(())
     }
 
     fn delete_value(&self, key: usize, name: &str) -> Result<(), u32> {
         let mut state = self.lock();
-        state.key_mut(key)?.values.remove(&cluster_api::names::fold(name)).map(drop).ok_or(ERROR_FILE_NOT_FOUND)
+        state.key_mut(key)?.values.remove(&wolfden_api::names::fold(name)).map(drop).ok_or(ERROR_FILE_NOT_FOUND)
     }
 
     fn value_at(&self, key: usize, index: u32) -> Result<(String, Value), u32> {

@@ -3,12 +3,12 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use cluster_api::codes::control::{
-    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
-};
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_NOT_FOUND};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS,
+};
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_RESOURCE_NOT_FOUND};
 
 use crate::ResourceClass;
 

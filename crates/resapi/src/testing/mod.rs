@@ -38,11 +38,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{
     CLUSTER_RESOURCE_STATE, ClusterResourceOffline, ClusterResourceOnline, LOG_LEVEL, RESOURCE_HANDLE,
 };
 use resapi_sys_mock::property_list::Value;
+use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_SUCCESS};
 
 use crate::error::DECLINE_FLAGS;
 use crate::ffi::host::host;

@@ -194,6 +194,9 @@ mod tests {
         let admission = Admission::new(Limits { connections: 1, timeout: Duration::from_millis(100) });
         accept(&listener, &admission, "test", |connection| while read_byte(&connection).is_some() {})
             .expect("accepted");
-        assert!(test_wait::holds_within(TIMEOUT, || client.write_all(b"x").is_err()), "the connection stays open");
+        assert!(
+            wolfden_test_wait::holds_within(TIMEOUT, || client.write_all(b"x").is_err()),
+            "the connection stays open"
+        );
     }
 }

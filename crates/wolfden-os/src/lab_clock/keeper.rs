@@ -285,6 +285,6 @@ mod tests {
 
         let standby = std::sync::Arc::clone(&clock);
         thread::spawn(move || run_standby_keeper(&standby));
-        assert!(test_wait::holds_within(Duration::from_secs(25), || clock.now_ms() > dropped_at + 5 * LEAD_MS));
+        assert!(wolfden_test_wait::holds_within(Duration::from_secs(25), || clock.now_ms() > dropped_at + 5 * LEAD_MS));
     }
 }

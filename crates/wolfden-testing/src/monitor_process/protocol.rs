@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_api::Guid;
-use cluster_api::call::OpenSpec;
 use resmon::protocol::{FromMonitor, ToMonitor};
 use serde::{Deserialize, Serialize};
+use wolfden_api::Guid;
+use wolfden_api::call::OpenSpec;
 
 use crate::Fault;
 use crate::library::Library;

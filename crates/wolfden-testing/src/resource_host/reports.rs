@@ -1,15 +1,15 @@
 //! What the monitors report, handled as the Cluster service of their node would.
 
-use cluster_api::call::Status;
-use cluster_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS, RPC_S_SERVER_UNAVAILABLE};
-use cluster_api::{Level, NodeId, Refusal, names};
-use cluster_engine::Event;
-use cluster_sim::World;
-use cluster_sim::world::Observation;
 use resmon::protocol::{Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor};
-use resmon_client::cluster_queries::{self, QueryAction};
-use resmon_client::registry_calls::{self, RegistryAction};
-use resmon_client::{EngineInput, engine_input, log_text};
+use wolfden_api::call::Status;
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS, RPC_S_SERVER_UNAVAILABLE};
+use wolfden_api::{Level, NodeId, Refusal, names};
+use wolfden_engine::Event;
+use wolfden_resmon_client::cluster_queries::{self, QueryAction};
+use wolfden_resmon_client::registry_calls::{self, RegistryAction};
+use wolfden_resmon_client::{EngineInput, engine_input, log_text};
+use wolfden_sim::World;
+use wolfden_sim::world::Observation;
 
 use super::{Key, LogLine, PendingWrite, RecordedCall, ResourceHost, node_name};
 use crate::error::StepError;

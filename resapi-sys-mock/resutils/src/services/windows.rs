@@ -6,7 +6,6 @@ use core::ffi::c_void;
 use std::ptr;
 use std::time::{Duration, Instant};
 
-use cluster_api::codes::win32::*;
 use resapi_sys_mock::abi::SC_HANDLE;
 use resapi_sys_mock::wide;
 use windows_sys::Win32::Foundation::{CloseHandle, HANDLE, WAIT_TIMEOUT};
@@ -21,6 +20,7 @@ use windows_sys::Win32::System::Services::{
 use windows_sys::Win32::System::Threading::{
     OpenProcess, PROCESS_SYNCHRONIZE, PROCESS_TERMINATE, TerminateProcess, WaitForSingleObject,
 };
+use wolfden_api::codes::win32::*;
 
 use crate::last_error;
 

@@ -1,9 +1,9 @@
 //! Tests of valid and invalid function tables, without loading a library.
 
-use cluster_api::codes::win32::ERROR_IO_PENDING;
 use resapi_sys_mock::abi::{
     BOOL, CLRES_FUNCTION_TABLE_0, CLRES_V1_FUNCTIONS, CLRES_V2_FUNCTIONS, CLRES_V3_FUNCTIONS, LPCWSTR,
 };
+use wolfden_api::codes::win32::ERROR_IO_PENDING;
 
 use super::*;
 use crate::dll::async_controls::end_control_call;

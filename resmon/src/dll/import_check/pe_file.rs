@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use cluster_api::codes::win32;
 use object::LittleEndian as LE;
 use object::pe;
 use object::read::pe::{ImageNtHeaders, ImageOptionalHeader, ImageThunkData, ImportThunkList, PeFile64};
+use wolfden_api::codes::win32;
 
 use super::DllError;
 

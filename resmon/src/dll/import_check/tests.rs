@@ -1,8 +1,8 @@
 //! Invalid resource DLLs, made by altering a valid one. The DLL is built by hand, so that the test needs no Windows
 //! compiler.
 
-use cluster_api::codes::win32::{ERROR_BAD_EXE_FORMAT, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND};
 use object::pe;
+use wolfden_api::codes::win32::{ERROR_BAD_EXE_FORMAT, ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND};
 
 use super::*;
 

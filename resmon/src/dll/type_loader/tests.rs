@@ -2,11 +2,11 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use cluster_api::codes::win32::{
+use resapi_sys_mock::abi::{LPCWSTR, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE};
+use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_MOD_NOT_FOUND,
     ERROR_REVISION_MISMATCH,
 };
-use resapi_sys_mock::abi::{LPCWSTR, PLOG_EVENT_ROUTINE, PSET_RESOURCE_STATUS_ROUTINE};
 
 use super::*;
 

@@ -1,8 +1,8 @@
 //! Builds the log messages, failure causes and steps of the state machine.
 
-use cluster_api::Level;
-use cluster_api::call::{Cause, Status};
-use cluster_api::codes::win32::{self, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
+use wolfden_api::Level;
+use wolfden_api::call::{Cause, Status};
+use wolfden_api::codes::win32::{self, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
 
 use super::Step;
 use crate::instance::status_report::StatusReport;

@@ -1,6 +1,6 @@
 //! Table tests of the instance state machine: each case lists inputs and the expected steps.
 
-use cluster_api::codes::win32::ERROR_ACCESS_DENIED;
+use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
 
 use super::*;
 

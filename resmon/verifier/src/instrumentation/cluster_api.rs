@@ -4,8 +4,8 @@
 use std::mem::offset_of;
 use std::sync::{Arc, OnceLock};
 
-use cluster_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 use resapi_sys_mock::host::HostTable;
+use wolfden_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 
 use super::effects::{self, Behaviour, Output, Provider, ReturnConvention};
 use super::imports::{self, Arguments, Effect, Import};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_SUCCESS};
 use resapi_sys_mock::abi::{CLRES_FUNCTION_TABLE, CLRES_VERSION_V3_00};
+use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_SUCCESS};
 
 use super::guard_pages::{Argument, PATTERN};
 use super::imports::{self, Arguments, Effect, Import};
@@ -344,7 +344,7 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
     };
     if let Some(problem) = problem {
         let code = original.get(1) as u32;
-        let code = cluster_api::codes::control::name(code).map_or_else(|| format!("{code:#010x}"), str::to_owned);
+        let code = wolfden_api::codes::control::name(code).map_or_else(|| format!("{code:#010x}"), str::to_owned);
         let place = actor.last_place();
         state::report_for(
             handle,

@@ -19,7 +19,7 @@ use super::imports::{Arguments, Import};
 use super::{guard_pages, state};
 use crate::protocol::Kind;
 
-pub(super) const OUT_OF_MEMORY: u32 = cluster_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
+pub(super) const OUT_OF_MEMORY: u32 = wolfden_api::codes::win32::ERROR_NOT_ENOUGH_MEMORY;
 const MAX_FRAMES: usize = 48;
 const MEM_COMMIT: u32 = 0x1000;
 const MEM_RESERVE: u32 = 0x2000;

@@ -1,10 +1,10 @@
 //! Valid inputs of each target, from which the fuzzer starts.
 
-use cluster_api::call::{EntryPoint, OpenSpec, Timing, TypeSpec};
-use cluster_api::{Guid, Millis};
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::property_list::{self, Value};
 use resmon::protocol::{FRAMES, FromMonitor, RequestId, ToMonitor};
+use wolfden_api::call::{EntryPoint, OpenSpec, Timing, TypeSpec};
+use wolfden_api::{Guid, Millis};
 use wolfden_fuzz::encode_ndr;
 
 pub(crate) fn property_lists() -> Vec<Vec<u8>> {
@@ -24,8 +24,8 @@ pub(crate) fn property_lists() -> Vec<Vec<u8>> {
 pub(crate) fn cluster_exports() -> Vec<Vec<u8>> {
     let registry = "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\Cluster]\n\"ClusterName\"=\"A\"\n\
                     [HKEY_LOCAL_MACHINE\\Cluster\\Groups\\3f1c8a52-8f0e-4a55-9d35-3f0d2b1f7a02]\n\"Name\"=\"x\"\n";
-    let log = include_bytes!("../../../../crates/cluster-config/tests/exports/cluster.log");
-    let cmdlets = include_bytes!("../../../../crates/cluster-config/tests/exports/resources.json");
+    let log = include_bytes!("../../../../crates/wolfden-config/tests/exports/cluster.log");
+    let cmdlets = include_bytes!("../../../../crates/wolfden-config/tests/exports/resources.json");
     vec![registry.as_bytes().to_vec(), log.to_vec(), cmdlets.to_vec()]
 }
 

@@ -1,4 +1,4 @@
-/** A sequence diagram as Rust makes it (cluster-sim/src/arbitration/sequence.rs), and where its parts stand. Times are ms. */
+/** A sequence diagram as Rust makes it (wolfden-sim/src/arbitration/sequence.rs), and where its parts stand. Times are ms. */
 import type { SimulatorSchemas } from '../../api/types';
 
 export interface Interval {

@@ -1,9 +1,9 @@
-/** A study in the page's simulator (simulator/src/quorum), one run at a time. */
+/** A study in the page's simulator (browser-sim/src/quorum), one run at a time. */
 import type { SimulatorSchemas } from '../../api/types';
 import { errorText } from '../../api/error-text';
 import { QuorumEngine, type ClusterSource } from '../quorum-engine';
 
-/** That of a study of heartbeats (cluster-analysis/src/study/heartbeats.rs). */
+/** That of a study of heartbeats (wolfden-analysis/src/study/heartbeats.rs). */
 export type Design = SimulatorSchemas['Design'];
 export type Answer = SimulatorSchemas['Answer'];
 export type Conclusion = SimulatorSchemas['Conclusion'];

@@ -1,6 +1,6 @@
 //! `cluster export`, `cluster apply` and `cluster import`.
 //!
-//! `cluster-config` interprets the document. Applying it takes several requests if something must settle in between: a
+//! `wolfden-config` interprets the document. Applying it takes several requests if something must settle in between: a
 //! resource must be offline before it is deleted, a witness online before it votes.
 
 #[cfg(test)]
@@ -11,16 +11,16 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_analysis::report::html;
-use cluster_api::codes::win32;
-use cluster_api::{Time, WindowsVersion};
-use cluster_client::rest::{self, ImportOptions};
-use cluster_config::import::{self, Imported, Source};
-use cluster_config::{Document, Findings, Format};
-use cluster_engine::state::ClusterState;
-use cluster_view::request::{Locks, SetQuorum};
-use cluster_view::states::ResourceState;
-use cluster_view::{ConfigurationView, DifferenceView, RefusalView, WantedQuorum, rfc3339};
+use wolfden_analysis::report::html;
+use wolfden_api::codes::win32;
+use wolfden_api::{Time, WindowsVersion};
+use wolfden_client::rest::{self, ImportOptions};
+use wolfden_config::import::{self, Imported, Source};
+use wolfden_config::{Document, Findings, Format};
+use wolfden_engine::state::ClusterState;
+use wolfden_view::request::{Locks, SetQuorum};
+use wolfden_view::states::ResourceState;
+use wolfden_view::{ConfigurationView, DifferenceView, RefusalView, WantedQuorum, rfc3339};
 
 use crate::args::{Apply, Export, Import};
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error};
@@ -238,8 +238,8 @@ pub(crate) fn load_cluster_state(path: &Path, windows: Option<WindowsVersion>) -
     };
     document.cluster.windows = windows.or(document.cluster.windows);
     let problems_error =
-        |all: Vec<cluster_config::Problem>| anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
-    cluster_config::build_cluster(&document).map(Some).map_err(problems_error).with_path(path)
+        |all: Vec<wolfden_config::Problem>| anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
+    wolfden_config::build_cluster(&document).map(Some).map_err(problems_error).with_path(path)
 }
 
 fn read_document(path: &Path) -> Result<Document> {

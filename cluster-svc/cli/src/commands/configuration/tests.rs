@@ -7,7 +7,7 @@ use expect_test::expect;
 use super::{import_to_file, load_cluster_state};
 use crate::args::Import;
 use crate::commands::tests::run_lines;
-use cluster_server::fake_cluster::FakeBackend;
+use wolfden_server::fake_cluster::FakeBackend;
 
 /// A hand-written registry export in the format of a Windows cluster.
 fn retail_export_path() -> std::path::PathBuf {
@@ -55,7 +55,7 @@ fn exported_configuration_applies_to_another_cluster() {
     let read = |path: &str| std::fs::read_to_string(path).expect("written by the command");
     assert_eq!(read(&changes), read(&first));
     assert_eq!(
-        cluster_config::Document::parse(&read(&second)).expect("JSON").to_text(cluster_config::Format::Toml),
+        wolfden_config::Document::parse(&read(&second)).expect("JSON").to_text(wolfden_config::Format::Toml),
         read(&first)
     );
 }
@@ -198,7 +198,7 @@ fn import_creates_the_roles_of_a_windows_export() {
         IP Address 10.20.1.31 Online RTLFS      IP Address (simulated)
         RTLFS                 Online RTLFS      Network Name (simulated)
     "#]].assert_eq(&output.replace(&export, "retail.reg"));
-    assert_eq!(clusres::SIMULATED_DLL_NAME, cluster_config::SIMULATED, "the library that simulates them");
+    assert_eq!(clusres::SIMULATED_DLL_NAME, wolfden_config::SIMULATED, "the library that simulates them");
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn import_writes_history_without_a_cluster() {
     let folder = tempfile::tempdir().expect("a folder");
     let history = folder.path().join("events.jsonl");
     std::fs::write(&history, "from an earlier time").expect("written");
-    let log = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crates/cluster-config/tests/exports/cluster.log");
+    let log = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crates/wolfden-config/tests/exports/cluster.log");
     let page = folder.path().join("log.html");
     let options = Import {
         files: vec![log],

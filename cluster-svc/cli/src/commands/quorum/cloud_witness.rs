@@ -5,10 +5,10 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_server::witness_server::{KEY_FILE, WitnessServer};
-use cluster_view::request::CloudWitness;
-use cluster_view::states::ResourceState;
 use serde_json::json;
+use wolfden_server::witness_server::{KEY_FILE, WitnessServer};
+use wolfden_view::request::CloudWitness;
+use wolfden_view::states::ResourceState;
 
 use crate::args::StorageAccount;
 use crate::session::Session;
@@ -43,8 +43,8 @@ fn read_key(file: &Path) -> Result<String> {
 
 /// Returns only with an error. Every change is durable when it is answered, so the server may be ended in any way.
 pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()> {
-    cluster_server::startup::init_tracing();
-    cluster_server::http::open_file_limit::raise_limit();
+    wolfden_server::startup::init_tracing();
+    wolfden_server::http::open_file_limit::raise_limit();
     let server = WitnessServer::open(dir).with_context(|| format!("{} cannot be used", dir.display()))?;
     let listener = TcpListener::bind(listen)
         .with_context(|| format!("cannot listen on {listen}; set --listen to a local address and a free port"))?;

@@ -3,10 +3,10 @@
 pub(crate) mod cloud_witness;
 
 use anyhow::Result;
-use cluster_api::NodeId;
-use cluster_engine::quorum::explain_present;
-use cluster_view::QuorumView;
 use serde_json::json;
+use wolfden_api::NodeId;
+use wolfden_engine::quorum::explain_present;
+use wolfden_view::QuorumView;
 
 use crate::args::SetQuorum;
 use crate::error::usage_error;

@@ -8,14 +8,14 @@ use std::path::Path;
 
 use anyhow::Result;
 use clusreg::reg_text;
-use cluster_api::Refusal;
-use cluster_api::codes::win32::ERROR_FILE_NOT_FOUND;
-use cluster_api::registry::Value;
-use cluster_api::rpc::Kind;
-use cluster_client::rest::ImportOptions;
-use cluster_engine::state::properties;
-use cluster_node::store::registry_export::RegistryCopy;
-use cluster_view::{ImportView, KeyView, RegistryValue, rfc3339};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32::ERROR_FILE_NOT_FOUND;
+use wolfden_api::registry::Value;
+use wolfden_api::rpc::Kind;
+use wolfden_client::rest::ImportOptions;
+use wolfden_engine::state::properties;
+use wolfden_node::store::registry_export::RegistryCopy;
+use wolfden_view::{ImportView, KeyView, RegistryValue, rfc3339};
 
 use crate::args::Registry;
 use crate::error::{PathContext, output_closed, state_not_reached, usage_error};
@@ -32,7 +32,7 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
         Registry::Set { path, name, value, kind } => {
             let kind = clusreg::parse_value_type(&kind).map_err(|e| usage_error(format!("--type: {e}.")))?;
             let value =
-                cluster_view::values::parse_value(kind, &value).map_err(|e| usage_error(format!("'{name}': {e}.")))?;
+                wolfden_view::values::parse_value(kind, &value).map_err(|e| usage_error(format!("'{name}': {e}.")))?;
             let values = vec![RegistryValue::new(&name, &value)];
             let path = normalize_key_path(&path);
             session.change(session.client.set_registry_values(&path, values)).await?;
@@ -77,7 +77,7 @@ pub(crate) fn normalize_key_path(path: &str) -> String {
 
 async fn show_value(session: &Session, path: &str, name: &str) -> Result<()> {
     let key = session.client.registry_key(&normalize_key_path(path)).await?;
-    let found = key.values.iter().find(|v| cluster_api::names::same(&v.name, name));
+    let found = key.values.iter().find(|v| wolfden_api::names::same(&v.name, name));
     let found = found.ok_or_else(|| {
         let available: Vec<&str> = key.values.iter().map(|v| v.name.as_str()).collect();
         let available = if available.is_empty() { "none".to_owned() } else { available.join(", ") };

@@ -1,15 +1,15 @@
 //! `cluster registry`: keys with odd names, values with odd characters, exports and imports.
 
-use cluster_api::object::Object;
-use cluster_api::registry::{Batch, Value};
-use cluster_api::{Guid, Operation};
 use expect_test::expect;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Operation};
 
 use super::format_import;
 use crate::commands::tests::check_on;
-use cluster_fixture::WEB;
-use cluster_server::fake_cluster::FakeBackend;
-use cluster_view::{ImportRowView, ImportView};
+use wolfden_cluster_fixture::WEB;
+use wolfden_server::fake_cluster::FakeBackend;
+use wolfden_view::{ImportRowView, ImportView};
 
 #[test]
 fn dot_segments_in_key_names_are_literal() {

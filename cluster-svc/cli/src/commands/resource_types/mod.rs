@@ -4,8 +4,8 @@ pub(crate) mod new_project;
 mod reload;
 
 use anyhow::Result;
-use cluster_api::rpc::Kind;
-use cluster_view::request::NewType;
+use wolfden_api::rpc::Kind;
+use wolfden_view::request::NewType;
 
 use super::objects;
 use crate::args::{CommonVerb, Restype, TypeChange};
@@ -53,7 +53,7 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
 }
 
 /// The columns of Get-ClusterResourceType, and the descriptions if there are any: they say which types are simulated.
-fn format_types(types: &[cluster_view::TypeView]) -> String {
+fn format_types(types: &[wolfden_view::TypeView]) -> String {
     if types.iter().all(|t| t.description.is_none()) {
         return output::table(&["Name", "DisplayName"], types.iter().map(|t| [t.name.clone(), t.display_name.clone()]));
     }

@@ -9,11 +9,11 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
-use cluster_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESOURCE_FAILED};
-use cluster_client::rest;
-use cluster_view::request::{Locks, Offline, Target};
-use cluster_view::states::{NodeState, ResourceState};
-use cluster_view::{LibraryView, ResourceView};
+use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESOURCE_FAILED};
+use wolfden_client::rest;
+use wolfden_view::request::{Locks, Offline, Target};
+use wolfden_view::states::{NodeState, ResourceState};
+use wolfden_view::{LibraryView, ResourceView};
 
 use crate::error::state_not_reached;
 use crate::session::Session;
@@ -152,7 +152,7 @@ fn version_warnings(libraries: &[LibraryView], type_name: Option<&str>) -> Strin
     let mut text = String::new();
     for name in type_names
         .into_iter()
-        .filter(|name| type_name.is_none_or(|type_name| cluster_api::names::same(type_name, name)))
+        .filter(|name| type_name.is_none_or(|type_name| wolfden_api::names::same(type_name, name)))
     {
         let of_type = || used().filter(|library| library.resource_type == name);
         let versions: BTreeSet<(&str, &str)> =

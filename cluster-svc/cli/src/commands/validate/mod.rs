@@ -6,15 +6,15 @@ mod votes;
 use std::io::Write;
 
 use anyhow::{Context, Result, anyhow};
-use cluster_analysis::forecast::ClusterCopy;
-use cluster_analysis::report::html;
-use cluster_analysis::sweep::{Options, Source};
-use cluster_analysis::template::Origin;
-use cluster_analysis::validation::{self, Outcome, Status};
-use cluster_config::Document;
-use cluster_engine::quorum::explore_layout;
-use cluster_sim::scenario::script::DEFAULT_SEED;
-use cluster_view::simulation::ConditionSource;
+use wolfden_analysis::forecast::ClusterCopy;
+use wolfden_analysis::report::html;
+use wolfden_analysis::sweep::{Options, Source};
+use wolfden_analysis::template::Origin;
+use wolfden_analysis::validation::{self, Outcome, Status};
+use wolfden_config::Document;
+use wolfden_engine::quorum::explore_layout;
+use wolfden_sim::scenario::script::DEFAULT_SEED;
+use wolfden_view::simulation::ConditionSource;
 
 use crate::args::{Common, Validate};
 use crate::error::{PathContext, into_usage_error, refuse_overwriting_input, usage_error};
@@ -80,7 +80,7 @@ async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status
     let client = &session.client;
     if copy.conditions.lacks_quorum {
         let document = Document::parse(&client.export_configuration("json").await?)?;
-        copy.state = cluster_config::build_cluster(&document)
+        copy.state = wolfden_config::build_cluster(&document)
             .map_err(|all| anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")))
             .context("the cluster cannot be copied")?;
         copy.conditions.source = ConditionSource::Configuration;

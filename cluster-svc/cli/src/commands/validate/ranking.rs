@@ -1,6 +1,6 @@
 //! The table of quorum configurations in `cluster validate --details`.
 
-use cluster_engine::quorum::{Advice, Candidate, Model, Score};
+use wolfden_engine::quorum::{Advice, Candidate, Model, Score};
 
 use crate::output;
 

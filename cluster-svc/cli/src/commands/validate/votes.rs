@@ -1,15 +1,15 @@
 //! The tables of failures that a cluster's votes survive, in `cluster validate --details`.
 //!
-//! The engine tries the cases ([`cluster_engine::quorum::explore_layout`]); here they are only laid out.
+//! The engine tries the cases ([`wolfden_engine::quorum::explore_layout`]); here they are only laid out.
 
 use std::collections::BTreeMap;
 
-use cluster_engine::quorum::{
+use serde_json::{Value, json};
+use wolfden_engine::quorum::{
     Layout, SequentialFailures, Side, SimultaneousFailures, SiteFailure, SiteFailureKind, Split, SurvivalTable, Voter,
     explain, votes_needed,
 };
-use cluster_engine::wording::pluralize;
-use serde_json::{Value, json};
+use wolfden_engine::wording::pluralize;
 
 use crate::output;
 

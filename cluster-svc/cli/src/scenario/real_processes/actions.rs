@@ -4,18 +4,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use cluster_api::RequestError;
-use cluster_api::codes::win32;
-use cluster_client::rest::{self, Client};
-use cluster_lab::faults;
-use cluster_sim::fault::{Behaviour, Call, Fault, HealthCheck, ServiceFault};
-use cluster_sim::scenario::SimError;
-use cluster_sim::scenario::script::{AdminCommand, AdminRequest, WriteOutcome};
-use cluster_view::admin_command::CommandLine;
-use cluster_view::lab::{LabNodeView, NewNode};
-use cluster_view::{Accepted, RegistryValue};
 use rustix::process::{Pid, Signal, kill_process};
 use stand_in::behaviour;
+use wolfden_api::RequestError;
+use wolfden_api::codes::win32;
+use wolfden_client::rest::{self, Client};
+use wolfden_lab::faults;
+use wolfden_sim::fault::{Behaviour, Call, Fault, HealthCheck, ServiceFault};
+use wolfden_sim::scenario::SimError;
+use wolfden_sim::scenario::script::{AdminCommand, AdminRequest, WriteOutcome};
+use wolfden_view::admin_command::CommandLine;
+use wolfden_view::lab::{LabNodeView, NewNode};
+use wolfden_view::{Accepted, RegistryValue};
 
 use super::lab_client::to_request_error;
 use super::single_host_invariant::SingleHostCheck;
@@ -114,7 +114,7 @@ impl ScenarioCluster {
     pub(super) async fn write(&mut self, node: &str) -> Result<()> {
         self.writes += 1;
         let name = format!("Write {}", self.writes);
-        let value = RegistryValue::new(&name, &cluster_api::registry::Value::dword(self.writes));
+        let value = RegistryValue::new(&name, &wolfden_api::registry::Value::dword(self.writes));
         let outcome =
             match self.request_at(Some(node), |client| client.set_registry_values(REGISTRY_KEY, vec![value])).await? {
                 Ok(()) => WriteOutcome::Acknowledged,
@@ -170,7 +170,7 @@ impl ScenarioCluster {
         let responses = faults::inject(&client, &lab, &fault, None).await?;
         for error in responses.into_iter().filter_map(Result::err).map(to_request_error) {
             let is_no_op = matches!(&error, RequestError::Refused(refusal)
-                if refusal.code == win32::ERROR_INVALID_STATE && !cluster_lab::is_start_failure(refusal));
+                if refusal.code == win32::ERROR_INVALID_STATE && !wolfden_lab::is_start_failure(refusal));
             if !(may_be_no_op && is_no_op) {
                 bail!("{error}");
             }

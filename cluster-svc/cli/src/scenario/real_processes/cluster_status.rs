@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use cluster_client::rest::Client;
-use cluster_engine::quorum::{self, QuorumStatus, WitnessAccess};
-use cluster_view::lab::LabNodeView;
-use cluster_view::states::NodeState;
-use cluster_view::{ClusterView, GroupView, NodeView, QuorumView, ResourceView};
 use futures_util::future::join_all;
+use wolfden_client::rest::Client;
+use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
+use wolfden_view::lab::LabNodeView;
+use wolfden_view::states::NodeState;
+use wolfden_view::{ClusterView, GroupView, NodeView, QuorumView, ResourceView};
 
 use super::ScenarioCluster;
 
@@ -115,7 +115,7 @@ impl ScenarioCluster {
             let Ok(view) = node.quorum().await else { continue };
             let (votes, _, _) = view.to_votes();
             let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
-            let reachable = reachable.map(|v| cluster_api::NodeId(v.id)).collect();
+            let reachable = reachable.map(|v| wolfden_api::NodeId(v.id)).collect();
             let is_cut = view.quorum_resource.as_ref().is_some_and(|witness| self.cut_devices.contains(witness));
             let access = match !is_cut && running.iter().any(|p| !p.storage_cut) {
                 true => WitnessAccess::Owned,

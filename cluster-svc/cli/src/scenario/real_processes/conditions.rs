@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use cluster_engine::state::InterfaceState;
-use cluster_sim::scenario::script::Condition;
-use cluster_sim::scenario::{Mismatch, describe_votes, describe_witness};
-use cluster_view::QuorumView;
-use cluster_view::operational_log::{self, CurrentResource};
-use cluster_view::states::ResourceState;
 use stand_in::behaviour;
+use wolfden_engine::state::InterfaceState;
+use wolfden_sim::scenario::script::Condition;
+use wolfden_sim::scenario::{Mismatch, describe_votes, describe_witness};
+use wolfden_view::QuorumView;
+use wolfden_view::operational_log::{self, CurrentResource};
+use wolfden_view::states::ResourceState;
 
 use super::cluster_status::ClusterObjects;
 use super::unsupported_steps::NO_OUTAGES;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use cluster_client::rest::Client;
-use cluster_lab::RunningLab;
-pub(super) use cluster_lab::faults::to_request_error;
-use cluster_view::lab::LabNodeView;
+use wolfden_client::rest::Client;
+use wolfden_lab::RunningLab;
+pub(super) use wolfden_lab::faults::to_request_error;
+use wolfden_view::lab::LabNodeView;
 
 /// Timeout of a status query to a node, which may be frozen.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(2);

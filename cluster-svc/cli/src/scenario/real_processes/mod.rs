@@ -32,21 +32,21 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use cluster_api::{Millis, RequestError, Witness};
-use cluster_engine::NetworkLayout;
-use cluster_engine::state::properties::{Profile, Timing};
-use cluster_lab::RunningLab;
-use cluster_node::clock::Clock;
-use cluster_sim::fault::Fault;
-use cluster_sim::scenario::log_entry::Entry;
-use cluster_sim::scenario::script::{self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome};
-use cluster_sim::scenario::{Report, RunHistory, Runner, run_script};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use wolfden_api::{Millis, RequestError, Witness};
+use wolfden_engine::NetworkLayout;
+use wolfden_engine::state::properties::{Profile, Timing};
+use wolfden_lab::RunningLab;
+use wolfden_node::clock::Clock;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
+use wolfden_sim::fault::Fault;
+use wolfden_sim::scenario::log_entry::Entry;
+use wolfden_sim::scenario::script::{self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome};
+use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
 
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
@@ -243,7 +243,7 @@ impl RealRunner {
         };
         let subnets: Vec<Vec<String>> = layout.subnet_networks().map(members).collect();
         self.timing = profile.effective_timing();
-        let options = cluster_lab::LabOptions {
+        let options = wolfden_lab::LabOptions {
             nodes: Some(count),
             networks: u32::try_from(layout.networks().count() - subnets.len()).ok(),
             subnets,
@@ -252,7 +252,7 @@ impl RealRunner {
             recover_after: None,
             profile,
             announce: false,
-            ..cluster_lab::LabOptions::default()
+            ..wolfden_lab::LabOptions::default()
         };
         let lab = self.runtime.block_on(RunningLab::new(options))?;
         // Stored before it starts, so that it is stopped whatever happens next.

@@ -8,12 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use cluster_api::Time;
-use cluster_client::rest::Client;
-use cluster_engine::ArbitrationStep;
-use cluster_sim::scenario::Transcript;
-use cluster_sim::scenario::log_entry::{Entry, NoticeEntry};
-use cluster_view::{Cursor, NoticeView};
+use wolfden_api::Time;
+use wolfden_client::rest::Client;
+use wolfden_engine::ArbitrationStep;
+use wolfden_sim::scenario::Transcript;
+use wolfden_sim::scenario::log_entry::{Entry, NoticeEntry};
+use wolfden_view::{Cursor, NoticeView};
 
 use super::lab_client::LabClient;
 

@@ -3,18 +3,18 @@
 use std::path::Path;
 
 use anyhow::{Result, anyhow};
-use cluster_api::codes::win32;
-use cluster_api::rpc::Kind;
-use cluster_api::{Millis, Witness};
-use cluster_client::rest::{Call, Client};
-use cluster_sim::scenario::script::{Condition, CustomWitness};
-use cluster_view::Accepted;
-use cluster_view::admin_command::AdminCommand;
-use cluster_view::admin_command::assignments;
-use cluster_view::lab::SiteAction;
-use cluster_view::request::{Dependencies, Locks, NewGroup, NewResource, NewType, SetQuorum};
 use serde_json::Value;
 use stand_in::behaviour;
+use wolfden_api::codes::win32;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Millis, Witness};
+use wolfden_client::rest::{Call, Client};
+use wolfden_sim::scenario::script::{Condition, CustomWitness};
+use wolfden_view::Accepted;
+use wolfden_view::admin_command::AdminCommand;
+use wolfden_view::admin_command::assignments;
+use wolfden_view::lab::SiteAction;
+use wolfden_view::request::{Dependencies, Locks, NewGroup, NewResource, NewType, SetQuorum};
 
 use super::cluster_status::CHANGE_TIMEOUT;
 use super::{POLL_INTERVAL, SETTLE_TIMEOUT, ScenarioCluster, resource_folder};
@@ -133,7 +133,7 @@ impl ScenarioCluster {
 
         let shared = directory.join("stage").display().to_string();
         let assign = |(name, value): &(String, String)| {
-            cluster_dll_test::typed_assignment(name, &value.replace("{dir}", &shared))
+            wolfden_dll_test::typed_assignment(name, &value.replace("{dir}", &shared))
         };
         let parameters = assignments::parse_private(&witness.values.iter().map(assign).collect::<Vec<_>>())
             .map_err(invalid_usage)?;
@@ -151,7 +151,7 @@ impl ScenarioCluster {
     /// Creates a Cloud Witness on the lab's own server, and waits until it is online.
     pub(super) async fn create_cloud_witness(&mut self, name: &str, delay: Millis) -> Result<()> {
         let (name, arbitration_delay_ms) = (name.to_owned(), Some(delay.to_u32()));
-        let body = cluster_view::request::CloudWitness {
+        let body = wolfden_view::request::CloudWitness {
             name: Some(name.clone()),
             arbitration_delay_ms,
             ..Default::default()

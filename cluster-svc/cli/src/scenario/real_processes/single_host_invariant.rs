@@ -10,10 +10,10 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use cluster_node::clock::Clock;
-use cluster_node::store::identity::Identity;
-use cluster_sim::scenario::split_brain::SplitGroups;
 use stand_in::behaviour;
+use wolfden_node::clock::Clock;
+use wolfden_node::store::identity::Identity;
+use wolfden_sim::scenario::split_brain::SplitGroups;
 
 use super::notice_listener::NoticeListener;
 

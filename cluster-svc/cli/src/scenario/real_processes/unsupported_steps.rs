@@ -1,9 +1,9 @@
 //! Detects up front what a lab of real processes cannot run.
 
-use cluster_api::Millis;
-use cluster_sim::fault::{Behaviour, DeviceFault, Fault};
-use cluster_sim::scenario::Failure;
-use cluster_sim::scenario::script::{Action, Condition, Moment, Script, Setup, StepKind, WitnessMode};
+use wolfden_api::Millis;
+use wolfden_sim::fault::{Behaviour, DeviceFault, Fault};
+use wolfden_sim::scenario::Failure;
+use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Setup, StepKind, WitnessMode};
 
 /// Longest wait of a single step, since real processes wait in real time.
 const MAX_WAIT: Millis = Millis(600_000);

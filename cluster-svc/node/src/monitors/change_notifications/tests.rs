@@ -1,11 +1,11 @@
 //! The codes libraries receive for each change, in an in-memory three-node cluster.
 
-use cluster_api::Operation;
-use cluster_api::object::Object;
-use cluster_engine::state::{Command, NodeCommand};
+use wolfden_api::Operation;
+use wolfden_api::object::Object;
+use wolfden_engine::state::{Command, NodeCommand};
 
 use super::*;
-use cluster_fixture::{Fixture, IP, SITE, WEB};
+use wolfden_cluster_fixture::{Fixture, IP, SITE, WEB};
 
 /// The node whose notifications are checked; the state is the same everywhere.
 const ME: NodeId = NodeId(1);
@@ -96,7 +96,7 @@ fn node_changes_notify_each_type_once_and_every_resource() {
     cluster.must_apply(NodeCommand::NodeDown {
         node: NodeId(3),
         incarnation: 7,
-        removal: cluster_engine::state::Removal::default(),
+        removal: wolfden_engine::state::Removal::default(),
     });
     let down_at = cluster.state.nodes[&NodeId(3)].down_at;
     cluster.must_apply(NodeCommand::NodeFenced { node: NodeId(3), incarnation: 7, down_at });
@@ -109,7 +109,7 @@ fn node_changes_notify_each_type_once_and_every_resource() {
 #[test]
 fn cluster_rename_notifies_every_resource() {
     let rename = Operation::Registry {
-        batch: cluster_api::registry::Batch::at("").set_value("ClusterName", cluster_api::registry::Value::sz("OTHER")),
+        batch: wolfden_api::registry::Batch::at("").set_value("ClusterName", wolfden_api::registry::Value::sz("OTHER")),
     };
     check([rename], &["IP: CLUSTER_NAME_CHANGED OTHER", "SITE: CLUSTER_NAME_CHANGED OTHER"]);
 }
@@ -117,8 +117,8 @@ fn cluster_rename_notifies_every_resource() {
 #[test]
 fn functional_level_change_notifies_types_and_resources() {
     let level = |level| {
-        let value = cluster_api::registry::Value::dword(level);
-        Operation::Registry { batch: cluster_api::registry::Batch::at("").set_value("ClusterFunctionalLevel", value) }
+        let value = wolfden_api::registry::Value::dword(level);
+        Operation::Registry { batch: wolfden_api::registry::Batch::at("").set_value("ClusterFunctionalLevel", value) }
     };
     let changed = [
         "Generic Application: CLUSTER_VERSION_CHANGED",
@@ -162,6 +162,6 @@ fn deletion_is_notified_only_on_the_owner_node() {
 
 #[test]
 fn common_property_change_notifies_nobody() {
-    let values = vec![("RestartDelay".to_owned(), Some(cluster_api::registry::Value::dword(600)))];
+    let values = vec![("RestartDelay".to_owned(), Some(wolfden_api::registry::Value::dword(600)))];
     check([Operation::SetProperties { object: Object::Resource(SITE), values }], &[]);
 }

@@ -1,6 +1,6 @@
 //! The device step by step: torn copies, crashes during acquisition, suspended processes, and cleanup.
 
-use cluster_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters, Write};
+use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters, Write};
 
 use super::*;
 

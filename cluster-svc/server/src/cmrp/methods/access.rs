@@ -1,6 +1,6 @@
 //! The access level of a handle (MS-CMRP 3.1.4.2.116). Every client is entitled to all, and gets what it asks for.
 
-use cluster_api::codes::win32::ERROR_INVALID_PARAMETER;
+use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
 const CLUSAPI_READ_ACCESS: u32 = 0x1;
 const CLUSAPI_CHANGE_ACCESS: u32 = 0x2;

@@ -1,14 +1,14 @@
 //! MS-CMRP methods on the cluster as a whole: its name, version and quorum resource, and the enumeration of its objects.
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{EnumList, Handle, OutputBuffer};
+use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_RESOURCE_PROPERTIES_STORED,
     ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
-use cluster_api::rpc::{self, Id, Kind, Request, Response};
-use cluster_api::{Operation, WindowsVersion, object::Object};
-use cluster_engine::quorum::NODE_MAJORITY_SIZE;
-use cluster_engine::state::properties::common;
-use msrpc::ndr::{EnumList, Handle, OutputBuffer};
+use wolfden_api::rpc::{self, Id, Kind, Request, Response};
+use wolfden_api::{Operation, WindowsVersion, object::Object};
+use wolfden_engine::quorum::NODE_MAJORITY_SIZE;
+use wolfden_engine::state::properties::common;
 
 use super::super::ndr_structures::OperationalVersions;
 use super::{Access, CallResult, Dispatcher, HandleTarget, RPC_S_OK, check_enum_mask, names_result, opnum};

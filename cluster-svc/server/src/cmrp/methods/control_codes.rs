@@ -1,10 +1,10 @@
 //! Control codes: the caller passes its buffer size and gets the required size. Each kind of object has a method whose
 //! code goes to its owner, and one that names the node.
 
-use cluster_api::codes::control::fit_output;
-use cluster_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_SUCCESS, RPC_S_CALL_FAILED};
-use cluster_api::rpc::{Id, Kind, Request, Response};
 use msrpc::ndr::{Bytes, Handle, OutputBuffer};
+use wolfden_api::codes::control::fit_output;
+use wolfden_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_MORE_DATA, ERROR_SUCCESS, RPC_S_CALL_FAILED};
+use wolfden_api::rpc::{Id, Kind, Request, Response};
 
 use super::{CallResult, Dispatcher, RPC_S_OK, opnum};
 
@@ -60,7 +60,7 @@ impl Dispatcher {
 
     /// A control code that modifies needs all access on each handle of the call.
     fn check_control_access(&self, handles: &[Handle], code: u32) -> Result<(), u32> {
-        if !cluster_api::codes::control::is_modify(code) {
+        if !wolfden_api::codes::control::is_modify(code) {
             return Ok(());
         }
         handles.iter().try_for_each(|handle| self.check_not_read_only(*handle))

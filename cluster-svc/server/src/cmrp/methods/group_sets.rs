@@ -1,8 +1,8 @@
 //! MS-CMRP methods on group sets, and on dependencies between groups and sets.
 
-use cluster_api::rpc::{Kind, Request};
-use cluster_api::{Guid, Operation, ProviderChange, object::Object};
 use msrpc::ndr::Handle;
+use wolfden_api::rpc::{Kind, Request};
+use wolfden_api::{Guid, Operation, ProviderChange, object::Object};
 
 use super::{CallResult, Dispatcher, handle_result, names_result, opnum};
 

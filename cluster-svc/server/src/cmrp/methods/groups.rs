@@ -1,15 +1,15 @@
 //! MS-CMRP methods on groups.
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{Bytes, Handle, WideChars};
+use resapi_sys_mock::wide;
+use wolfden_api::codes::win32::{
     ERROR_ASSERTION_FAILURE, ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_INVALID_PARAMETER, ERROR_REVISION_MISMATCH,
     ERROR_SUCCESS,
 };
-use cluster_api::rpc::{Kind, Object, Relation, Request};
-use cluster_api::{ChangeOptions, Guid, NodeRef, Operation};
-use cluster_client::queries::PropertySelection;
-use cluster_engine::state::properties;
-use msrpc::ndr::{Bytes, Handle, WideChars};
-use resapi_sys_mock::wide;
+use wolfden_api::rpc::{Kind, Object, Relation, Request};
+use wolfden_api::{ChangeOptions, Guid, NodeRef, Operation};
+use wolfden_client::queries::PropertySelection;
+use wolfden_engine::state::properties;
 
 use super::super::ndr_structures::{EnumEntry, ObjectList};
 use super::{CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, handle_result, opnum, with_checked_flags};
@@ -107,7 +107,7 @@ impl Dispatcher {
         Some(match opnum {
             opnum::ONLINE_GROUP_EX => {
                 self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
-                    with_checked_flags(cluster_api::flags::check_online_group(flags), || {
+                    with_checked_flags(wolfden_api::flags::check_online_group(flags), || {
                         this.execute_on(handle, Group, |group| Operation::OnlineGroup {
                             group,
                             node: None,
@@ -125,7 +125,7 @@ impl Dispatcher {
                 })
             }
             opnum::MOVE_GROUP_EX => self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
-                with_checked_flags(cluster_api::flags::check_move_group(flags), || {
+                with_checked_flags(wolfden_api::flags::check_move_group(flags), || {
                     this.execute_on(handle, Group, |group| Operation::MoveGroup {
                         group,
                         to: None,
@@ -135,7 +135,7 @@ impl Dispatcher {
             }),
             opnum::MOVE_GROUP_TO_NODE_EX => {
                 self.invoke(stub, |this, (handle, node, flags, input, _): (Handle, Handle, u32, Bytes, u32)| {
-                    with_checked_flags(cluster_api::flags::check_move_group(flags), || {
+                    with_checked_flags(wolfden_api::flags::check_move_group(flags), || {
                         this.execute_on_pair((handle, node), (Group, Node), |group, node| Operation::MoveGroup {
                             group,
                             to: Some(node),

@@ -1,12 +1,12 @@
 //! MS-CMRP methods on nodes, networks and network interfaces.
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{EnumList, Handle, StringArray};
+use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_CLUSTER_NETINTERFACE_NOT_FOUND, ERROR_CLUSTER_NETWORK_NOT_FOUND,
     ERROR_INVALID_PARAMETER, ERROR_SUCCESS,
 };
-use cluster_api::rpc::{Kind, Object, Relation};
-use cluster_api::{DrainMode, Failback, Operation};
-use msrpc::ndr::{EnumList, Handle, StringArray};
+use wolfden_api::rpc::{Kind, Object, Relation};
+use wolfden_api::{DrainMode, Failback, Operation};
 
 use super::cluster::CLUSTER_ENUM_NETINTERFACE;
 use super::{CallResult, Dispatcher, RPC_S_OK, check_enum_mask, names_result, opnum, text_result};

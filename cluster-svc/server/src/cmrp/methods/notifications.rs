@@ -4,15 +4,15 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{Bytes, Encode, Handle};
+use wolfden_api::codes::win32::{
     ERROR_INVALID_FUNCTION, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_NO_MORE_ITEMS,
     ERROR_NOT_ENOUGH_MEMORY, ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
-use cluster_api::rpc::{
+use wolfden_api::rpc::{
     Event, Filter, Kind, NotificationBatch, Object, RegCommand, Request, Response, Scope, Subscription, batch,
     object_type,
 };
-use msrpc::ndr::{Bytes, Encode, Handle};
 
 use super::super::is_disconnected;
 use super::super::ndr_structures::{Notifications, NotificationsV1};

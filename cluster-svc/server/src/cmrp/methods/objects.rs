@@ -1,8 +1,8 @@
 //! MS-CMRP methods that are the same for several kinds of object: opening, closing, and reading the id or the state.
 
-use cluster_api::codes::win32::ERROR_SUCCESS;
-use cluster_api::rpc::{Id, Kind};
 use msrpc::ndr::Handle;
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_api::rpc::{Id, Kind};
 
 use super::{
     Access, CallResult, Dispatcher, HandleTarget, PortKind, RPC_S_OK, STATE_UNKNOWN, handle_result, opnum, text_result,

@@ -1,12 +1,12 @@
 //! MS-CMRP methods on the cluster registry.
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{Bytes, FileTime, Handle};
+use resapi_sys_mock::abi::{REG_CREATED_NEW_KEY, REG_OPENED_EXISTING_KEY};
+use wolfden_api::codes::win32::{
     ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_INVALID_SECURITY_DESCR,
     ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
-use cluster_api::rpc::{RegCommand, RegKey, RegValue, Request, Response, batch};
-use msrpc::ndr::{Bytes, FileTime, Handle};
-use resapi_sys_mock::abi::{REG_CREATED_NEW_KEY, REG_OPENED_EXISTING_KEY};
+use wolfden_api::rpc::{RegCommand, RegKey, RegValue, Request, Response, batch};
 
 use super::super::ndr_structures::{SecurityAttributes, SecurityDescriptor};
 use super::{CallResult, Dispatcher, HandleTarget, RPC_S_OK, opnum};

@@ -1,13 +1,13 @@
 //! MS-CMRP methods on resources and resource types: states, dependencies and possible owners.
 
-use cluster_api::codes::win32::{
+use msrpc::ndr::{Bytes, Handle};
+use resapi_sys_mock::abi::ClusterResourceFailed;
+use wolfden_api::codes::win32::{
     ERROR_CLUSTER_INVALID_REQUEST, ERROR_DEPENDENT_RESOURCE_EXISTS, ERROR_IO_PENDING, ERROR_RESOURCE_FAILED,
     ERROR_RESOURCE_NOT_IN_AVAILABLE_STORAGE, ERROR_SUCCESS, RPC_S_CALL_FAILED,
 };
-use cluster_api::rpc::{Kind, Relation, Request, Response};
-use cluster_api::{ChangeOptions, Guid, Operation, TypeRef};
-use msrpc::ndr::{Bytes, Handle};
-use resapi_sys_mock::abi::ClusterResourceFailed;
+use wolfden_api::rpc::{Kind, Relation, Request, Response};
+use wolfden_api::{ChangeOptions, Guid, Operation, TypeRef};
 
 use super::{
     CallResult, Dispatcher, RPC_S_OK, STATE_UNKNOWN, check_enum_mask, handle_result, opnum, text_result,
@@ -44,7 +44,7 @@ impl Dispatcher {
             opnum::CREATE_RESOURCE => {
                 self.invoke(stub, |this, (group, name, type_name, flags): (Handle, String, String, u32)| {
                     let created = this.writable_id(group, Group).and_then(|group| {
-                        cluster_api::flags::check_create_resource(flags)?;
+                        wolfden_api::flags::check_create_resource(flags)?;
                         this.create(Operation::CreateResource {
                             id: Guid::NIL,
                             group: group.to_ref(),
@@ -108,7 +108,7 @@ impl Dispatcher {
         Some(match opnum {
             opnum::ONLINE_RESOURCE_EX => {
                 self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
-                    with_checked_flags(cluster_api::flags::check_online_resource(flags), || {
+                    with_checked_flags(wolfden_api::flags::check_online_resource(flags), || {
                         this.execute_on(handle, Resource, |resource| Operation::OnlineResource {
                             resource,
                             options: ChangeOptions::from_flags(flags, &input.0),
@@ -118,7 +118,7 @@ impl Dispatcher {
             }
             opnum::OFFLINE_RESOURCE_EX => {
                 self.invoke(stub, |this, (handle, flags, input, _): (Handle, u32, Bytes, u32)| {
-                    with_checked_flags(cluster_api::flags::check_offline_resource(flags), || {
+                    with_checked_flags(wolfden_api::flags::check_offline_resource(flags), || {
                         this.offline_resource(handle, flags, &input.0)
                     })
                 })
@@ -172,7 +172,7 @@ impl Dispatcher {
             }),
             opnum::CHANGE_RESOURCE_GROUP_EX => {
                 self.invoke(stub, |this, (resource, group, flags): (Handle, Handle, u64)| {
-                    with_checked_flags(cluster_api::flags::check_change_resource_group(flags), || {
+                    with_checked_flags(wolfden_api::flags::check_change_resource_group(flags), || {
                         this.execute_on_pair((resource, group), (Resource, Group), |resource, group| {
                             Operation::ChangeResourceGroup { resource, group }
                         })
@@ -243,7 +243,7 @@ impl Dispatcher {
     /// The name of the Network Name that a resource depends on; empty without one.
     fn network_name(&self, handle: Handle) -> Result<String, u32> {
         let target = self.object_id(handle, Kind::Resource)?;
-        let code = cluster_api::codes::control::CLUSCTL_RESOURCE_GET_NETWORK_NAME;
+        let code = wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_NETWORK_NAME;
         match self.send_request(&Request::Control { target, host: None, code, input: Vec::new(), as_user: false })? {
             Response::ControlResult { code: ERROR_SUCCESS, output } => {
                 Ok(resapi_sys_mock::wide::decode(&output).unwrap_or_default())

@@ -1,11 +1,11 @@
 //! Just enough of the service control manager for administration tools to check that `ClusSvc` is running.
 
-use cluster_api::codes::win32::{
-    ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_HANDLE, ERROR_SERVICE_DOES_NOT_EXIST, ERROR_SUCCESS,
-};
-use cluster_api::names;
 use msrpc::ndr::{Encode, Handle, Writer};
 use msrpc::pdu::fault;
+use wolfden_api::codes::win32::{
+    ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_HANDLE, ERROR_SERVICE_DOES_NOT_EXIST, ERROR_SUCCESS,
+};
+use wolfden_api::names;
 
 use super::{CallResult, Dispatcher, HandleTarget};
 

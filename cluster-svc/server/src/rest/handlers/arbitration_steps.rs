@@ -10,10 +10,10 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_view::NoticeView;
 use serde::{Deserialize, Serialize};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_view::NoticeView;
 
 use super::events_and_log::MAX_NOTICES;
 use crate::rest::Api;

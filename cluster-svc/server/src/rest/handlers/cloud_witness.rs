@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use clusres::CloudWitness;
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::{ChangeOptions, GroupRef, Guid, Operation, Refusal, RequestError, TypeRef};
-use cluster_engine::state::{ClusterState, ResourceState};
-use cluster_node::cloud_settings::CloudSettings;
-use cluster_view::{ChangeTarget, request};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::{ChangeOptions, GroupRef, Guid, Operation, Refusal, RequestError, TypeRef};
+use wolfden_engine::state::{ClusterState, ResourceState};
+use wolfden_node::cloud_settings::CloudSettings;
+use wolfden_view::{ChangeTarget, request};
 
 use crate::requests::operations::new_id;
 use crate::rest::Api;
@@ -67,7 +67,7 @@ fn create(state: &ClusterState, id: Guid, name: Option<String>) -> Result<Operat
     let group = GroupRef::from(state.groups.values().find(|group| group.is_core()).ok_or_else(no_group)?.id);
     let name = name.unwrap_or_else(|| {
         let (mut name, mut number) = (CloudWitness::TYPE_NAME.to_owned(), 1);
-        while cluster_view::lookup::resource(state, &name).is_ok() {
+        while wolfden_view::lookup::resource(state, &name).is_ok() {
             number += 1;
             name = format!("{} ({number})", CloudWitness::TYPE_NAME);
         }

@@ -2,10 +2,10 @@
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use cluster_api::codes::win32;
-use cluster_api::rpc::Kind;
-use cluster_api::{NetworkRef, Operation, Refusal};
-use cluster_view::{ChangeTarget, ClusterView, InterfaceView, NameView, NetworkView};
+use wolfden_api::codes::win32;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{NetworkRef, Operation, Refusal};
+use wolfden_view::{ChangeTarget, ClusterView, InterfaceView, NameView, NetworkView};
 
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::{Guid, Operation, Refusal, RequestError};
-use cluster_view::Accepted;
-use cluster_view::admin_command::verbs::{Assign, NodeChange, ObjectChange, ResourceChange};
-use cluster_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
-use cluster_view::request::RunCommand;
 use tokio::time::{Instant, sleep};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Operation, Refusal, RequestError};
+use wolfden_view::Accepted;
+use wolfden_view::admin_command::verbs::{Assign, NodeChange, ObjectChange, ResourceChange};
+use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
+use wolfden_view::request::RunCommand;
 
 use super::resources::roll_back_create;
 use super::{cluster, nodes, quorum};

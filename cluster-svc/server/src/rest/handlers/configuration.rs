@@ -1,18 +1,18 @@
 //! `/configuration`: exports and applies the whole configuration as a document.
 //!
-//! `cluster-config` turns a document into a plan of commands, tested on a copy of the state. This module commits them
+//! `wolfden-config` turns a document into a plan of commands, tested on a copy of the state. This module commits them
 //! atomically.
 
 use axum::Json;
 use axum::extract::{Request, State};
 
 use axum::response::{IntoResponse, Response};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_config::{Difference, Document, Format, Plan, Problem, plan};
-use cluster_view::values::to_sentence;
-use cluster_view::{ConfigurationView, DifferenceView, WantedQuorum};
 use serde::Deserialize;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_config::{Difference, Document, Format, Plan, Problem, plan};
+use wolfden_view::values::to_sentence;
+use wolfden_view::{ConfigurationView, DifferenceView, WantedQuorum};
 
 use super::registry::MAX_IMPORT_BYTES;
 use crate::http::large_responses;
@@ -74,7 +74,7 @@ pub(in crate::rest) async fn show(
     };
     let state = api.backend.snapshot().await?.state;
     let estimated_bytes = (state.resources.len() + state.groups.len()) * OBJECT_BYTES;
-    let write = move || cluster_config::export(&state).to_text(format).into_bytes();
+    let write = move || wolfden_config::export(&state).to_text(format).into_bytes();
     Ok(bytes_response(content_type, large_responses::build(estimated_bytes, write).await?))
 }
 

@@ -2,13 +2,13 @@
 
 use axum::Json;
 use axum::extract::State;
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef, names};
-use cluster_engine::state::ClusterState;
-use cluster_view::request::NewDiskResource;
-use cluster_view::{ChangeTarget, DiskView};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef, names};
+use wolfden_engine::state::ClusterState;
+use wolfden_view::request::NewDiskResource;
+use wolfden_view::{ChangeTarget, DiskView};
 
 use crate::requests::available_disks::{self, PHYSICAL_DISK};
 use crate::requests::operations::new_id;

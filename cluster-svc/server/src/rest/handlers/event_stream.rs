@@ -14,12 +14,12 @@ use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use cluster_node::NodeStoppedError;
-use cluster_view::{Cursor, NoticeView, Snapshot, ViewContext};
 use futures_util::{StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
+use wolfden_node::NodeStoppedError;
+use wolfden_view::{Cursor, NoticeView, Snapshot, ViewContext};
 
 use super::events_and_log::notices_after;
 use crate::requests::backend::NumberedNotice;

@@ -6,12 +6,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri, header};
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::names::same;
-use cluster_api::{Level, Refusal};
-use cluster_view::operational_log::{self, CurrentResource};
-use cluster_view::{Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level};
 use serde::Deserialize;
+use wolfden_api::codes::win32;
+use wolfden_api::names::same;
+use wolfden_api::{Level, Refusal};
+use wolfden_view::operational_log::{self, CurrentResource};
+use wolfden_view::{Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level};
 
 use crate::requests::backend::{Backend, NumberedNotice};
 use crate::rest::Api;

@@ -1,11 +1,11 @@
 //! `/groups`, `/group-sets` and `/affinity-rules`, with the dependencies between groups.
 
-use cluster_api::object::Object;
-use cluster_api::rpc::Kind;
-use cluster_api::{ChangeOptions, NodeRef, Operation, ProviderChange};
-use cluster_view::request::{Dependencies, Locks, NewGroup, NewRule, NewSet, Target};
-use cluster_view::{ChangeTarget, GroupView, PlacementView, RuleView, SetView, lookup};
 use serde::Deserialize;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{ChangeOptions, NodeRef, Operation, ProviderChange};
+use wolfden_view::request::{Dependencies, Locks, NewGroup, NewRule, NewSet, Target};
+use wolfden_view::{ChangeTarget, GroupView, PlacementView, RuleView, SetView, lookup};
 
 use crate::requests::operations::new_id;
 use crate::rest::Api;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::Method as HttpMethod;
 use axum::response::Response;
-use cluster_view::history::{History, NodeRecords, RecordCursor, ResourceLane};
-use cluster_view::request::PREFIX;
 use serde::Deserialize;
+use wolfden_view::history::{History, NodeRecords, RecordCursor, ResourceLane};
+use wolfden_view::request::PREFIX;
 
 use crate::http::large_responses;
 use crate::rest::error::ApiResult;

@@ -4,9 +4,9 @@
 //! All run a library's code, which a Cluster service should not do. A lab runs them as child processes; a standalone
 //! node responds with the command to use.
 
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_view::request::{ArbitrationTest, LibraryCheck};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_view::request::{ArbitrationTest, LibraryCheck};
 
 use crate::rest::error::ApiError;
 use crate::rest::extract::JsonBody;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri};
-use cluster_node::monitors::library_findings::{FindingKind, FindingRecord};
-use cluster_view::{FindingView, rfc3339};
+use wolfden_node::monitors::library_findings::{FindingKind, FindingRecord};
+use wolfden_view::{FindingView, rfc3339};
 
 use crate::rest::Api;
 use crate::rest::error::ApiResult;
@@ -62,11 +62,11 @@ pub(in crate::rest) async fn list(
 
 #[cfg(test)]
 mod tests {
-    use cluster_api::{Guid, Time};
+    use wolfden_api::{Guid, Time};
 
     use super::*;
     use crate::fake_cluster::{FakeBackend, TestServer, run_async};
-    use cluster_node::monitors::library_findings::Violation;
+    use wolfden_node::monitors::library_findings::Violation;
 
     fn sample_finding() -> FindingRecord {
         let violation = Violation {

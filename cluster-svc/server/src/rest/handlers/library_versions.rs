@@ -10,12 +10,12 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{Method as Verb, Uri};
-use cluster_api::codes::win32;
-use cluster_api::{Guid, Refusal, Time};
-use cluster_node::wine::host_selection::is_windows_dll;
-use cluster_view::{LibraryView, VersionsView, ViewContext, lookup, rfc3339};
 use resmon::protocol::LibraryVersion;
 use tokio::time::Instant;
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Refusal, Time};
+use wolfden_node::wine::host_selection::is_windows_dll;
+use wolfden_view::{LibraryView, VersionsView, ViewContext, lookup, rfc3339};
 
 use crate::rest::Api;
 use crate::rest::error::ApiResult;

@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
-use cluster_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
-use cluster_api::codes::win32;
-use cluster_api::names::{fold, same};
-use cluster_api::object::Object;
-use cluster_api::{Guid, NodeId};
-use cluster_engine::quorum::Model;
-use cluster_engine::state::{Resource, limits};
-use cluster_node::log::load_stats::BUSY_THRESHOLDS_MS;
-use cluster_view::{PropertyView, QuorumView, ViewContext, network_state};
 use futures_util::future::join_all;
 use serde::Deserialize;
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
+use wolfden_api::codes::win32;
+use wolfden_api::names::{fold, same};
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::quorum::Model;
+use wolfden_engine::state::{Resource, limits};
+use wolfden_node::log::load_stats::BUSY_THRESHOLDS_MS;
+use wolfden_view::{PropertyView, QuorumView, ViewContext, network_state};
 
 use crate::requests::objects::{characteristics, flags};
 use crate::requests::state_codes::{group_state_code, node_state_code, resource_state_code};
@@ -222,7 +222,7 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
     }
 }
 
-fn volume_metrics(context: ViewContext<'_>, metrics: &mut Metrics, disks: &[cluster_view::DiskView]) {
+fn volume_metrics(context: ViewContext<'_>, metrics: &mut Metrics, disks: &[wolfden_view::DiskView]) {
     let help =
         "State of a shared volume on a node: 0 unavailable, 1 paused, 2 direct, 3 redirected, 4 block redirected.";
     for volume in context.state.shared_volumes() {
@@ -271,7 +271,7 @@ impl Metrics {
         labels: &[(&str, &String)],
     ) -> ObjectMetrics<'a> {
         let labels = labels.iter().map(|(key, text)| label(key, text)).collect::<Vec<_>>().join(",");
-        let properties = cluster_view::properties(context, &object);
+        let properties = wolfden_view::properties(context, &object);
         ObjectMetrics { families: &mut self.families, context, object, prefix, labels, properties }
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
-use cluster_api::codes::win32;
-use cluster_api::{DrainMode, NodeId, NodeRef, Operation, Refusal};
-use cluster_engine::state::NodeState;
-use cluster_view::request::{PREFIX, Pause, Resume};
-use cluster_view::{Accepted, ChangeTarget, NodeView, lookup};
+use wolfden_api::codes::win32;
+use wolfden_api::{DrainMode, NodeId, NodeRef, Operation, Refusal};
+use wolfden_engine::state::NodeState;
+use wolfden_view::request::{PREFIX, Pause, Resume};
+use wolfden_view::{Accepted, ChangeTarget, NodeView, lookup};
 
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};

@@ -6,15 +6,15 @@ use axum::Json;
 use axum::extract::State;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use cluster_api::codes::control::is_read_only;
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::rpc::Kind;
-use cluster_api::{Guid, Operation, Refusal};
-use cluster_engine::state::NodeState;
-use cluster_view::request::{Control, JsonProperties, ObjectPatch};
-use cluster_view::{ChangeTarget, ControlResult, PropertyView, code_name};
 use resmon::protocol::ControlReply;
+use wolfden_api::codes::control::is_read_only;
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Operation, Refusal};
+use wolfden_engine::state::NodeState;
+use wolfden_view::request::{Control, JsonProperties, ObjectPatch};
+use wolfden_view::{ChangeTarget, ControlResult, PropertyView, code_name};
 
 use crate::requests::control_codes::{ControlOutcome, control};
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
@@ -83,7 +83,7 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
             &format!("All common properties of {noun}"),
             move |context, names: [&str; N]| {
                 let object = context.state.find_object(kind, &first_name(names))?;
-                Ok(cluster_view::properties(context, &object))
+                Ok(wolfden_view::properties(context, &object))
             },
         ),
         route(
@@ -137,7 +137,7 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
 pub(super) fn batch_with_properties(
     first: Option<Operation>,
     object: Object,
-    values: Option<Vec<(String, Option<cluster_api::registry::Value>)>>,
+    values: Option<Vec<(String, Option<wolfden_api::registry::Value>)>>,
 ) -> Vec<Operation> {
     let set = values.filter(|values| !values.is_empty()).map(|values| Operation::SetProperties { object, values });
     first.into_iter().chain(set).collect()

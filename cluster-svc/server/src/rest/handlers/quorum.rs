@@ -6,13 +6,13 @@
 
 use axum::Json;
 use axum::extract::State;
-use cluster_api::codes::win32;
-use cluster_api::names::same;
-use cluster_api::object::Object;
-use cluster_api::{Guid, Refusal, Witness};
-use cluster_engine::state::{ClusterState, ResourceState};
-use cluster_view::request::SetQuorum;
-use cluster_view::{ChangeTarget, QuorumView};
+use wolfden_api::codes::win32;
+use wolfden_api::names::same;
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Refusal, Witness};
+use wolfden_engine::state::{ClusterState, ResourceState};
+use wolfden_view::request::SetQuorum;
+use wolfden_view::{ChangeTarget, QuorumView};
 
 use crate::requests::witness_probe;
 use crate::rest::Api;

@@ -7,14 +7,14 @@ use axum::extract::{Request, State};
 
 use axum::response::Response;
 use clusreg::reg_text;
-use cluster_api::codes::win32;
-use cluster_api::registry::Batch;
-use cluster_api::{Operation, Refusal};
-use cluster_engine::state::CommandOutput;
-use cluster_view::request::{BatchBody, SetValues};
-use cluster_view::values::{from_json, parse_type_name, to_sentence};
-use cluster_view::{Accepted, ChangeTarget, KeyView};
 use serde::Deserialize;
+use wolfden_api::codes::win32;
+use wolfden_api::registry::Batch;
+use wolfden_api::{Operation, Refusal};
+use wolfden_engine::state::CommandOutput;
+use wolfden_view::request::{BatchBody, SetValues};
+use wolfden_view::values::{from_json, parse_type_name, to_sentence};
+use wolfden_view::{Accepted, ChangeTarget, KeyView};
 
 use crate::http::large_responses;
 use crate::rest::change_plan::AcceptedResponse;
@@ -209,7 +209,7 @@ fn parse_batch(body: BatchBody) -> Result<Batch, Refusal> {
     check_count(body.commands.len())?;
     let mut batch = Batch::at(body.base);
     for (index, command) in body.commands.into_iter().enumerate() {
-        let command_name = cluster_api::names::fold(&command.command);
+        let command_name = wolfden_api::names::fold(&command.command);
         let invalid = |problem: &str| {
             Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("Command {index} ({command_name}) {problem}."))
                 .with_fact("Command", index)

@@ -1,8 +1,8 @@
 //! `/resource-types`.
 
-use cluster_api::{Operation, TypeRef};
-use cluster_view::request::NewType;
-use cluster_view::{TypeView, lookup};
+use wolfden_api::{Operation, TypeRef};
+use wolfden_view::request::NewType;
+use wolfden_view::{TypeView, lookup};
 
 use crate::rest::change_plan::ChangePlan;
 use crate::rest::extract::Empty;

@@ -3,21 +3,21 @@
 use axum::Json;
 use axum::extract::State;
 use axum::response::Response;
-use cluster_api::codes::control::{
-    CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT, CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT,
-};
-use cluster_api::codes::win32;
-use cluster_api::object::Object;
-use cluster_api::rpc::Kind;
-use cluster_api::{ChangeOptions, GroupRef, Guid, NodeRef, Operation, Refusal, RequestError, ResourceRef, TypeRef};
-use cluster_engine::state::model::dependency::Expression;
-use cluster_engine::state::{ClusterState, Resource};
-use cluster_view::request::{
-    Checkpoint, Dependencies, Locks, NewResource, NewSharedVolume, Offline, Regroup, ResourceDetails,
-};
-use cluster_view::{ChangeTarget, Outcome, ResourceView, ViewContext, code_name, lookup};
 use resapi_sys_mock::wide;
 use serde::Deserialize;
+use wolfden_api::codes::control::{
+    CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT, CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT,
+};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{ChangeOptions, GroupRef, Guid, NodeRef, Operation, Refusal, RequestError, ResourceRef, TypeRef};
+use wolfden_engine::state::model::dependency::Expression;
+use wolfden_engine::state::{ClusterState, Resource};
+use wolfden_view::request::{
+    Checkpoint, Dependencies, Locks, NewResource, NewSharedVolume, Offline, Regroup, ResourceDetails,
+};
+use wolfden_view::{ChangeTarget, Outcome, ResourceView, ViewContext, code_name, lookup};
 
 use super::objects::batch_with_properties;
 use crate::requests::operations::new_id;
@@ -200,7 +200,7 @@ fn detailed_view(
     let private = details.parameters.then(|| private.unwrap_or_else(only_stored));
     let (parameters, note) = private.map(|private| (private.views, private.note)).unzip();
     ResourceView {
-        properties: details.properties.then(|| cluster_view::properties(context, &object)),
+        properties: details.properties.then(|| wolfden_view::properties(context, &object)),
         parameters,
         parameters_note: note.flatten(),
         ..ResourceView::new(context, resource)

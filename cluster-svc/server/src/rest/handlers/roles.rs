@@ -1,17 +1,17 @@
 //! `/roles`: a group with its resources as one draft, for the dashboard's editor.
 //!
-//! `cluster-config` turns a draft into commands. This module carries them out one by one, as their own routes would.
+//! `wolfden-config` turns a draft into commands. This module carries them out one by one, as their own routes would.
 
 use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_config::role::plan_role;
-use cluster_view::lookup;
-use cluster_view::role::{PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView};
 use serde::Deserialize;
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_config::role::plan_role;
+use wolfden_view::lookup;
+use wolfden_view::role::{PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView};
 
 use super::commands;
 use crate::http::large_responses;

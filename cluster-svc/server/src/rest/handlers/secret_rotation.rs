@@ -1,4 +1,4 @@
-//! `/cluster/secret`: rotates the secret of a running cluster (`cluster_node::security::secret_rotation` lists the steps and why they can
+//! `/cluster/secret`: rotates the secret of a running cluster (`wolfden_node::security::secret_rotation` lists the steps and why they can
 //! be interrupted safely).
 //!
 //! `POST` is for users; nodes use `PUT` to distribute the next secret.
@@ -11,19 +11,19 @@ use axum::http::{Method as Verb, Uri};
 use axum::{Extension, Json};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use cluster_api::codes::win32;
-use cluster_api::{NodeId, Operation, Refusal, RequestError};
-use cluster_client::tls;
-use cluster_engine::state::NodeState;
-use cluster_node::security::api_token::Token;
-use cluster_node::security::cluster_secret::Secret;
-use cluster_node::security::secret_rotation;
-use cluster_view::request::Rotation;
-use cluster_view::{RotationView, ViewContext};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::Instant;
+use wolfden_api::codes::win32;
+use wolfden_api::{NodeId, Operation, Refusal, RequestError};
+use wolfden_client::tls;
+use wolfden_engine::state::NodeState;
+use wolfden_node::security::api_token::Token;
+use wolfden_node::security::cluster_secret::Secret;
+use wolfden_node::security::secret_rotation;
+use wolfden_view::request::Rotation;
+use wolfden_view::{RotationView, ViewContext};
 
 use crate::requests::authorization;
 use crate::rest::Api;
@@ -165,7 +165,7 @@ struct Member {
 async fn members(api: &Api) -> ApiResult<Vec<Member>> {
     let list_members = |context: ViewContext<'_>| {
         let nodes = context.state.nodes.values();
-        let to_member = |node: &cluster_engine::state::Node| Member {
+        let to_member = |node: &wolfden_engine::state::Node| Member {
             id: node.id,
             name: node.config.name.clone(),
             is_up: node.state == NodeState::Up,

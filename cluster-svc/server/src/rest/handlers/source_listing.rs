@@ -10,10 +10,10 @@ use axum::Json;
 use axum::extract::State;
 use axum::http;
 use axum::response::{IntoResponse, Response};
-use cluster_api::Refusal;
-use cluster_api::codes::win32;
-use cluster_view::lookup;
-use cluster_view::trace::{SourceRequest, SourceView};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_view::lookup;
+use wolfden_view::trace::{SourceRequest, SourceView};
 
 use super::trace::resource_uri;
 use crate::rest::Api;

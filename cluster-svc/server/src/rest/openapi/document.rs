@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use cluster_view::{Accepted, RefusalBody, Snapshot};
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::Schema;
+use wolfden_view::{Accepted, RefusalBody, Snapshot};
 
 use crate::rest::extract::MAX_WAIT_S;
 use crate::rest::lab_routes::LabRoute;

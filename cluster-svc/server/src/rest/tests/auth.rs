@@ -1,9 +1,9 @@
 //! Authentication and authorization.
 
 use axum::http::HeaderMap;
-use cluster_api::codes::win32;
-use cluster_client::token::FILE_HEADER;
 use serde_json::json;
+use wolfden_api::codes::win32;
+use wolfden_client::token::FILE_HEADER;
 
 use crate::fake_cluster::{FakeBackend, TOKEN, TestServer, run_async, token};
 use crate::http::PeerSocket;
@@ -255,7 +255,7 @@ fn read_only_token_allows_only_reads_until_revoked() {
 
 #[test]
 fn read_only_token_may_send_only_control_codes_that_read() {
-    use cluster_api::codes::control::{
+    use wolfden_api::codes::control::{
         CLUSCTL_CLUSTER_GET_FQDN, CLUSCTL_RESOURCE_DELETE, CLUSCTL_RESOURCE_GET_NAME,
         CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
     };
@@ -293,8 +293,8 @@ fn foreign_clients_without_authentication_are_served_on_loopback_only() {
 
 #[test]
 fn lagging_node_catches_up_before_checking_a_read_only_token() {
-    use cluster_api::Operation;
-    use cluster_api::registry::{Batch, Value};
+    use wolfden_api::Operation;
+    use wolfden_api::registry::{Batch, Value};
     run_async(async {
         let fake = FakeBackend::new();
         let server = TestServer::start(&fake).await;

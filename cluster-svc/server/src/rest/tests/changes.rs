@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use cluster_api::NodeId;
-use cluster_api::codes::win32;
 use serde_json::{Value as Json, json};
+use wolfden_api::NodeId;
+use wolfden_api::codes::win32;
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

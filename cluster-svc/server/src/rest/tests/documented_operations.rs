@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use cluster_api::object::Object;
-use cluster_api::registry::{Batch, Value};
-use cluster_api::{Guid, Operation};
-use cluster_engine::state::Command;
-use cluster_fixture::{IP, SITE};
 use resmon::local_registry::LocalRegistry;
 use serde_json::json;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Operation};
+use wolfden_cluster_fixture::{IP, SITE};
+use wolfden_engine::state::Command;
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

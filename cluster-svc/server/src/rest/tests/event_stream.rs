@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use cluster_api::Operation;
-use cluster_fixture::WEB;
 use futures_util::StreamExt as _;
 use serde_json::{Value as Json, json};
+use wolfden_api::Operation;
+use wolfden_cluster_fixture::WEB;
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

@@ -1,9 +1,9 @@
 //! Golden tests of the responses for a fixture cluster.
 
-use cluster_api::Operation;
-use cluster_fixture::WEB;
 use expect_test::{Expect, expect};
 use serde_json::Value as Json;
+use wolfden_api::Operation;
+use wolfden_cluster_fixture::WEB;
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

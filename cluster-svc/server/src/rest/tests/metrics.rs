@@ -1,10 +1,10 @@
 //! `/metrics`. Names and labels are from docs/collector.mscluster.md of prometheus-community/windows_exporter, as its
 //! version 0.31 exports them.
 
-use cluster_api::object::Object;
-use cluster_api::registry::Value;
-use cluster_api::{Guid, Operation};
-use cluster_fixture::{IP, WEB};
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::{Guid, Operation};
+use wolfden_cluster_fixture::{IP, WEB};
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

@@ -1,7 +1,7 @@
 //! Outcomes of a change (done, refused, unknown) and of a read (current, possibly stale).
 
-use cluster_api::codes::win32;
 use serde_json::{Value as Json, json};
+use wolfden_api::codes::win32;
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 

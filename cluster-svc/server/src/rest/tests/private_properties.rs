@@ -1,9 +1,9 @@
 //! Reading and deleting private properties.
 
-use cluster_api::object::Object;
-use cluster_api::{NodeId, Operation};
-use cluster_fixture::{SITE, WEB};
 use serde_json::json;
+use wolfden_api::object::Object;
+use wolfden_api::{NodeId, Operation};
+use wolfden_cluster_fixture::{SITE, WEB};
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 
@@ -57,7 +57,7 @@ fn one_request_reads_the_properties_of_all_resources() {
 fn stored_properties_are_shown_when_the_owner_cannot_be_reached() {
     run_async(async {
         let fake = FakeBackend::on_node(NodeId(2));
-        let values = vec![("Port".to_owned(), Some(cluster_api::registry::Value::dword(81)))];
+        let values = vec![("Port".to_owned(), Some(wolfden_api::registry::Value::dword(81)))];
         fake.must_apply(Operation::SetPrivate { object: Object::Resource(SITE), values });
         let resource = TestServer::start(&fake).await.get("/resources/Web%20Site?with=parameters").await;
         assert_eq!(

@@ -1,11 +1,11 @@
 //! Quorum: the view of it, how it is set, what is refused, and the state for simulations.
 
-use cluster_api::codes::win32;
-use cluster_api::{Guid, NodeId, Operation};
-use cluster_engine::state::{ClusterState, NodeCommand};
-use cluster_fixture::DISK;
 use expect_test::{Expect, expect};
 use serde_json::{Value as Json, json};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, NodeId, Operation};
+use wolfden_cluster_fixture::DISK;
+use wolfden_engine::state::{ClusterState, NodeCommand};
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 
@@ -121,12 +121,12 @@ fn node_views_and_properties_reflect_forced_quorum() {
     fake.must_apply(NodeCommand::NodeDown {
         node: NodeId(3),
         incarnation: 7,
-        removal: cluster_engine::state::Removal::default(),
+        removal: wolfden_engine::state::Removal::default(),
     });
     fake.must_apply(NodeCommand::QuorumForced {
         node: NodeId(1),
         incarnation: 7,
-        lineage: cluster_engine::Lineage { number: 1, tie_breaker: 0xAB },
+        lineage: wolfden_engine::Lineage { number: 1, tie_breaker: 0xAB },
     });
     run_async(async {
         let server = TestServer::start(&fake).await;
@@ -344,7 +344,7 @@ fn simulation_snapshot_decodes_to_the_cluster_state() {
         assert_eq!(copy["Conditions"]["Source"], "Nodes");
         assert_eq!(copy["Conditions"]["Running"], json!(["n1", "n2", "n3"]));
         let state: ClusterState =
-            cluster_view::simulation::decode_state(copy["State"].as_str().expect("text")).expect("a state");
+            wolfden_view::simulation::decode_state(copy["State"].as_str().expect("text")).expect("a state");
         assert!(state == fake.state());
         assert_eq!(server.send_json("GET", "/simulations/state?seed=1", Json::Null).await.0, 400);
     });

@@ -1,6 +1,7 @@
 //! Bad input of every kind: each is refused with the right status and code, and nothing is changed by it.
 
-use cluster_api::codes::win32::{
+use serde_json::{Value as Json, json};
+use wolfden_api::codes::win32::{
     ERROR_CIRCULAR_DEPENDENCY, ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED, ERROR_CLUSTER_NO_QUORUM,
     ERROR_CLUSTER_NODE_NOT_FOUND, ERROR_CLUSTER_NODE_NOT_PAUSED, ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH,
     ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, ERROR_DEPENDENCY_ALREADY_EXISTS, ERROR_DEPENDENCY_NOT_FOUND,
@@ -8,7 +9,6 @@ use cluster_api::codes::win32::{
     ERROR_INVALID_DATA, ERROR_INVALID_NAME, ERROR_INVALID_PARAMETER, ERROR_OBJECT_ALREADY_EXISTS,
     ERROR_RESOURCE_NOT_FOUND, ERROR_RESOURCE_PROPERTY_UNCHANGEABLE,
 };
-use serde_json::{Value as Json, json};
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
 
@@ -45,7 +45,7 @@ fn check_refusals(cases: Vec<Case>) {
 }
 
 /// The state without request bookkeeping, which refusals change too.
-pub(super) fn without_bookkeeping(fake: &FakeBackend) -> cluster_engine::state::ClusterState {
+pub(super) fn without_bookkeeping(fake: &FakeBackend) -> wolfden_engine::state::ClusterState {
     let mut state = fake.state();
     state.applied = 0;
     state.outcomes.clear();

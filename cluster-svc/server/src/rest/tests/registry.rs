@@ -1,7 +1,7 @@
 //! Registry keys in URLs, and imports.
 
-use cluster_fixture::WEB;
 use serde_json::{Value as Json, json};
+use wolfden_cluster_fixture::WEB;
 
 use super::changes::expect_accepted;
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};

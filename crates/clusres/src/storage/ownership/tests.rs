@@ -50,7 +50,7 @@ fn release_waits_for_a_defence_that_has_begun() {
     owner.acquire(&store, without_defences, ignore_loss(), || true).expect("free");
     // A defence that finds no reservation asks whether to make one, which holds it up between its read and its write.
     let serial = store.read().expect("no I/O error").serial;
-    assert!(store.write(serial, &cluster_api::reservation::Reservation::default()).expect("no I/O error"));
+    assert!(store.write(serial, &wolfden_api::reservation::Reservation::default()).expect("no I/O error"));
     let (sender, receiver) = mpsc::channel();
     let hold_up = || {
         sender.send("begun").expect("the receiver is alive");

@@ -43,7 +43,7 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 /// Whether a script needs the Windows script engine: it is a `.vbs` or `.js` file without a `#!` line.
 pub(super) fn needs_engine(script: &str) -> bool {
     let has_engine_extension = script.rsplit_once('.').is_some_and(|(_, extension)| {
-        ["vbs", "js"].iter().any(|candidate| cluster_api::names::same(extension, candidate))
+        ["vbs", "js"].iter().any(|candidate| wolfden_api::names::same(extension, candidate))
     });
     let mut magic = [0; 2];
     let read_result = File::open(script).and_then(|mut file| file.read_exact(&mut magic));
@@ -281,7 +281,7 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
             });
             ok()
         }
-        ["get", name] if cluster_api::names::same(name, "Name") => Ok(encode_line("text", instance.name())),
+        ["get", name] if wolfden_api::names::same(name, "Name") => Ok(encode_line("text", instance.name())),
         ["get", name] => match parameters_key(instance)?.value(name)? {
             Some(Value::Dword(number)) => Ok(encode_line("number", &number.to_string())),
             Some(value) => Ok(encode_line("text", &value_to_text(&value))),

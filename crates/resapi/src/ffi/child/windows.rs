@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use cluster_api::codes::win32::{ERROR_NOT_SUPPORTED, ERROR_PROCESS_ABORTED};
+use wolfden_api::codes::win32::{ERROR_NOT_SUPPORTED, ERROR_PROCESS_ABORTED};
 
 use crate::process::{Exit, Program, Signal};
 use crate::{Error, Result, ResultExt};

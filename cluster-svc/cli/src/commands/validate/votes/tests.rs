@@ -43,7 +43,7 @@ fn arguments_are_parsed() {
 fn run_to_string(line: &[&str]) -> String {
     let (options, is_json) = parse(line).expect("a valid command line");
     let layout = Layout::uniform(options.nodes[0], options.model[0].into(), !options.no_dynamic);
-    let table = cluster_engine::quorum::explore_layout(&layout).expect("a valid layout");
+    let table = wolfden_engine::quorum::explore_layout(&layout).expect("a valid layout");
     if is_json { format!("{:#}\n", to_json(&layout, &table)) } else { to_text(&layout, &table) }
 }
 

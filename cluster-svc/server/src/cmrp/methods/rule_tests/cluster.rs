@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 
-use cluster_api::call::{Cause, Status};
-use cluster_api::codes::win32::{ERROR_SUCCESS, ERROR_TIMEOUT};
-use cluster_api::object::Object;
-use cluster_api::registry::{Batch, Value};
-use cluster_api::rpc::{Kind, Request, Response};
-use cluster_api::{Guid, NodeId, Operation};
-use cluster_client::session::Session;
-use cluster_engine::state::{ClusterState, NodeCommand, Removal, Resource, ResourceState};
-use cluster_fixture::WEB;
 use msrpc::ndr::Handle;
+use wolfden_api::call::{Cause, Status};
+use wolfden_api::codes::win32::{ERROR_SUCCESS, ERROR_TIMEOUT};
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::rpc::{Kind, Request, Response};
+use wolfden_api::{Guid, NodeId, Operation};
+use wolfden_client::session::Session;
+use wolfden_cluster_fixture::WEB;
+use wolfden_engine::state::{ClusterState, NodeCommand, Removal, Resource, ResourceState};
 
 use super::super::Dispatcher;
 use super::wire::{self, Results};

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::LazyLock;
 
-use cluster_api::codes::win32::{
+use wolfden_api::codes::win32::{
     self, ERROR_IO_PENDING, ERROR_RESOURCE_FAILED, ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
 

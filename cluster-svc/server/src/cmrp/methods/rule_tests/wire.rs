@@ -13,11 +13,11 @@
 
 use std::collections::BTreeMap;
 
-use cluster_api::rpc::{RegCommand, RegValue, batch};
-use cluster_client::queries::default_security;
 use msrpc::ndr::{Bytes, Decode, DecodeError, Encode, Handle, OutputBuffer, Reader, Writer};
 use resapi_sys_mock::abi::REG_BINARY;
 use resapi_sys_mock::wide;
+use wolfden_api::rpc::{RegCommand, RegValue, batch};
+use wolfden_client::queries::default_security;
 
 use super::{METHODS, Row, parse_number};
 

@@ -1,0 +1,331 @@
+//! Forecasts: what a fault or an operation would do to a cluster as it is now.
+//!
+//! A [`ClusterCopy`] has the cluster's state, the faults that are in force and the measured times of its resources. A
+//! [`Question`] is played on it with several seeds. The [`Forecast`] says what became of quorum and of each group, what it
+//! assumed and what it left out. Once the same has really happened, a [`Verdict`] says whether it held.
+
+mod assumptions;
+mod role_trial;
+pub(crate) mod run;
+mod text;
+mod tolerance;
+mod verdict;
+
+use serde::{Deserialize, Serialize};
+use wolfden_api::Refusal;
+use wolfden_engine::state::{ClusterState, Node};
+use wolfden_sim::arbitration::Algorithm;
+use wolfden_sim::world::World;
+use wolfden_view::simulation::{ConditionSource, Conditions, decode_state};
+
+pub use self::role_trial::{GUESSED_ONLINE_MS, ResourceStart, RoleTrial, SuggestedFault, TimeSource, try_role};
+use self::run::{GroupResult, RunResult};
+pub use self::tolerance::{Tolerance, tolerance};
+pub use self::verdict::{Cause, Verdict, VerdictKind, verdict};
+use crate::sweep::{Source, SweepError};
+
+/// The runs of a forecast, unless the cluster is large.
+pub const DEFAULT_RUNS: u32 = 20;
+/// The most runs that can be asked for.
+pub const MAX_RUNS: u32 = 1_000;
+/// A larger cluster gets fewer runs: about this many, divided by its nodes times its nodes and resources.
+const WORK_LIMIT: usize = 40_000;
+
+/// A cluster of which any number of simulated copies can be made.
+#[derive(Clone, Debug)]
+pub struct ClusterCopy {
+    pub state: ClusterState,
+    pub conditions: Conditions,
+    /// The code of a custom witness. Without it, the witness arbitrates like a built-in one.
+    pub witness: Option<Algorithm>,
+}
+
+/// What to forecast, in the [scenario language](wolfden_sim::scenario).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Question {
+    /// Lines that change the copy first, such as a draft of a configuration. It settles after them.
+    pub setup: Vec<String>,
+    /// The faults and operations. They come at once, unless `wait SPAN` or `until settled` stands between them.
+    pub lines: Vec<String>,
+    /// `None`: [`DEFAULT_RUNS`], or fewer for a large cluster. At least 1 and at most [`MAX_RUNS`] are made.
+    pub runs: Option<u32>,
+}
+
+/// The answer to a [`Question`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Forecast {
+    pub lines: Vec<String>,
+    /// When the cluster was copied, in ms since 1970; 0 for one that does not run.
+    pub time: u64,
+    pub runs: u32,
+    /// By what a history would know the incident; `None` if the question makes none, or several.
+    pub cause: Option<Cause>,
+    /// From the question to the last change in any run, ms.
+    pub duration_ms: u64,
+    /// A clause without a full stop: `Web moves and quorum is kept`.
+    pub summary: String,
+    pub quorum: QuorumForecast,
+    /// Why the cluster would not carry out an operation.
+    pub refusal: Option<String>,
+    /// The groups that stop, start or move in any run, or stay down although quorum comes back; by name.
+    pub groups: Vec<GroupForecast>,
+    /// The groups that stay online where they are.
+    pub unaffected: Vec<String>,
+    /// Sentences: the faults in force, and the times of resources.
+    pub assumed: Vec<String>,
+    /// Sentences: what is not known or not simulated.
+    pub left_out: Vec<String>,
+}
+
+/// What becomes of quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum QuorumForecast {
+    /// At every moment of every run some node may run resources.
+    Kept,
+    /// Every run ends with quorum, and in some there is none for a while.
+    Interrupted,
+    /// Every run ends without.
+    Lost,
+    /// Some runs end with quorum and some without.
+    Uncertain,
+}
+
+/// What becomes of one group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct GroupForecast {
+    pub name: String,
+    /// Where it is online now.
+    pub from: Option<String>,
+    /// Where it is online in the end, the most frequent first.
+    pub to: Vec<Destination>,
+    /// For how long it serves nobody, over the runs in which it comes back; `None` if there is no such run.
+    pub outage: Option<OutageRange>,
+    /// One for each run in which it is interrupted.
+    pub samples: Vec<OutageSample>,
+    /// A sentence: `Web goes to n2 and is away for 1.5 to 1.7 s.`
+    pub text: String,
+    /// Its resources, each with its longest measured Online in ms, if any was measured.
+    pub start_times: Vec<(String, Option<u64>)>,
+}
+
+/// A node on which a group ends up; `None`: it is not online anywhere.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Destination {
+    pub node: Option<String>,
+    /// In how many runs.
+    pub runs: u32,
+}
+
+/// The shortest and the longest outage.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct OutageRange {
+    pub min_ms: u64,
+    pub max_ms: u64,
+    /// `1.5 to 1.7 s`.
+    pub text: String,
+}
+
+/// The outage of a group in one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct OutageSample {
+    /// From the first line of the question until the group stops serving.
+    pub start_ms: u64,
+    /// The sum of its interruptions; `None` if it does not come back.
+    pub length_ms: Option<u64>,
+    /// Where it comes back.
+    pub node: Option<String>,
+}
+
+/// Why there is no forecast.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ForecastError {
+    #[error("specify what to simulate, for example: kill n1")]
+    NoQuestion,
+    /// A line cannot be parsed or played.
+    #[error("{line}: {problem}")]
+    Line { line: String, problem: String },
+}
+
+impl ClusterCopy {
+    /// From the parts of a [`SimulationState`](wolfden_view::simulation::SimulationState).
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn decode(state: &str, conditions: Conditions) -> Result<ClusterCopy, Refusal> {
+        Ok(ClusterCopy { state: decode_state(state)?, conditions, witness: None })
+    }
+
+    /// A simulated copy that has settled. It has no quorum if the cluster has none.
+    #[must_use]
+    pub fn world(&self, seed: u64) -> World {
+        World::from_conditions(seed, &self.state, &self.conditions, self.witness.as_ref())
+    }
+
+    /// While quorum is forced: the nodes that run and are no members. They may have a quorum of their own.
+    fn other_side(&self) -> Vec<String> {
+        let ClusterCopy { state, conditions, .. } = self;
+        let left_out = state.nodes.values().filter(|node| state.needs_prevent_quorum(node));
+        left_out.map(|node| node.config.name.clone()).filter(|name| conditions.running.contains(name)).collect()
+    }
+
+    /// How many runs take about as long as `WORK_LIMIT` allows.
+    fn affordable_runs(&self) -> u32 {
+        let nodes = self.state.nodes.len();
+        u32::try_from(WORK_LIMIT / (nodes * (nodes + self.state.resources.len())).max(1)).unwrap_or(u32::MAX)
+    }
+}
+
+/// Plays a question on copies of a cluster, with the seeds from 1.
+///
+/// # Errors
+/// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is a forecast.
+pub fn forecast(copy: &ClusterCopy, question: &Question) -> Result<Forecast, ForecastError> {
+    let results = run_all(&|seed| Ok::<_, ForecastError>(copy.world(seed)), copy, question)?;
+    Ok(summarize(copy, question, &results))
+}
+
+/// Like [`forecast`], for a cluster from any source.
+///
+/// # Errors
+/// Those of [`forecast`] and of [`Source::world`].
+pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast, SweepError> {
+    if let Source::Copy(copy) = source {
+        return Ok(forecast(copy, question)?);
+    }
+    if let Source::Adjusted(original, _) = source
+        && let Source::Copy(copy) = &**original
+    {
+        return Ok(summarize(copy, question, &run_all(&|seed| source.world(seed), copy, question)?));
+    }
+    let state = source.world(1)?.newest_state().ok_or(SweepError::NoNodeUp)?.clone();
+    let witness = match source {
+        Source::Script(script) => script.clone().custom_witness_mut().and_then(|witness| witness.algorithm.take()),
+        _ => None,
+    };
+    let copy = ClusterCopy {
+        state,
+        witness,
+        conditions: Conditions { source: ConditionSource::Configuration, ..Conditions::default() },
+    };
+    let results = run_all(&|seed| source.world(seed), &copy, question)?;
+    let mut answer = summarize(&copy, question, &results);
+    if let Source::Script(_) = source {
+        answer.assumed = vec![
+            "Only the faults, link delays and resource timings that the cluster's description specifies.".to_owned(),
+        ];
+        answer.assumed.extend(assumptions::of_cut_links(&results[0]));
+        answer.assumed.extend(source.caveats().into_iter().map(str::to_owned));
+        answer.left_out = assumptions::left_out(&copy, &[], &results);
+    }
+    let has_vote = |node: &Node| copy.state.quorum.voters.voters.contains(&node.voter);
+    if answer.quorum != QuorumForecast::Kept || !copy.state.nodes.values().all(has_vote) {
+        let voters: Vec<String> = copy.state.quorum.voters.voters.iter().map(|id| copy.state.voter_name(*id)).collect();
+        let needed = voters.len() / 2 + 1;
+        answer.assumed.push(format!("Voters at the start: {}. Votes needed: {needed}.", voters.join(", ")));
+    }
+    Ok(answer)
+}
+
+fn run_all<E: From<ForecastError>>(
+    new_world: &dyn Fn(u64) -> Result<World, E>,
+    copy: &ClusterCopy,
+    question: &Question,
+) -> Result<Vec<RunResult>, E> {
+    if question.lines.iter().all(|line| line.trim().is_empty()) {
+        return Err(ForecastError::NoQuestion.into());
+    }
+    let runs = question.runs.unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS)).clamp(1, MAX_RUNS);
+    let mut results: Vec<RunResult> = Vec::new();
+    for seed in 1..=runs {
+        results.push(run::play(new_world(seed.into())?, &copy.conditions, question, seed == 1)?);
+    }
+    Ok(results)
+}
+
+/// `results` is not empty.
+fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> Forecast {
+    let (mut groups, mut unaffected) = (Vec::new(), Vec::new());
+    // Then all roles are expected back, so those that stay down are worth a sentence.
+    let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
+    for (name, first) in &results[0].groups {
+        let of_runs: Vec<&GroupResult> = results.iter().filter_map(|result| result.groups.get(name)).collect();
+        if of_runs.iter().any(|group| group.from != group.to || group.outage.is_some())
+            || is_quorum_back && first.is_wanted
+        {
+            groups.push(GroupForecast::new(name, &of_runs, &copy.conditions));
+        } else if first.from.is_some() {
+            unaffected.push(name.clone());
+        }
+    }
+    let quorum = match results.iter().filter(|result| result.has_quorum).count() {
+        0 => QuorumForecast::Lost,
+        kept if kept < results.len() => QuorumForecast::Uncertain,
+        _ if results.iter().any(|result| result.was_interrupted) => QuorumForecast::Interrupted,
+        _ => QuorumForecast::Kept,
+    };
+    Forecast {
+        lines: question.lines.clone(),
+        time: copy.conditions.time,
+        runs: results.len() as u32,
+        cause: results[0].cause.clone(),
+        duration_ms: results.iter().map(|result| result.duration_ms).max().unwrap_or(0),
+        summary: text::summary(quorum, &groups, results),
+        quorum,
+        refusal: results.iter().find_map(|result| result.refusal.clone()),
+        assumed: [assumptions::assumed(copy, &groups), assumptions::of_cut_links(&results[0])].concat(),
+        left_out: assumptions::left_out(copy, &groups, results),
+        groups,
+        unaffected,
+    }
+}
+
+impl GroupForecast {
+    /// `results` is not empty.
+    fn new(name: &str, results: &[&GroupResult], conditions: &Conditions) -> GroupForecast {
+        let mut to: Vec<Destination> = Vec::new();
+        for result in results {
+            match to.iter_mut().find(|known| known.node == result.to) {
+                Some(known) => known.runs += 1,
+                None => to.push(Destination { node: result.to.clone(), runs: 1 }),
+            }
+        }
+        to.sort_by_key(|destination| std::cmp::Reverse(destination.runs));
+        let returns = results.iter().filter(|result| result.from.is_some() && result.to.is_some());
+        let lengths: Vec<u64> =
+            returns.map(|result| result.outage.as_ref().and_then(|outage| outage.length_ms).unwrap_or(0)).collect();
+        let outage = lengths.iter().min().zip(lengths.iter().max()).map(|(&min_ms, &max_ms)| OutageRange {
+            min_ms,
+            max_ms,
+            text: text::range(min_ms, max_ms),
+        });
+        let longest = |name: &String| conditions.resources.get(name)?.online_ms.iter().max().copied();
+        let mut group = GroupForecast {
+            name: name.to_owned(),
+            from: results[0].from.clone(),
+            to,
+            outage,
+            samples: results.iter().filter_map(|result| result.outage.clone()).collect(),
+            text: String::new(),
+            start_times: results[0].resources.iter().map(|name| (name.clone(), longest(name))).collect(),
+        };
+        group.text = text::group_sentence(&group, results);
+        group
+    }
+
+    /// Whether some run ends with the group on this node, or with `None` nowhere.
+    #[must_use]
+    pub fn may_end_on(&self, node: Option<&str>) -> bool {
+        self.to.iter().any(|destination| destination.node.as_deref() == node)
+    }
+}

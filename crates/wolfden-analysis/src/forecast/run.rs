@@ -1,0 +1,290 @@
+//! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and validation all use this.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wolfden_api::{Guid, Millis, RequestError, Time};
+use wolfden_engine::Engine;
+use wolfden_engine::state::{ClusterState, DrainStatus, GroupState};
+use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Step, StepKind};
+use wolfden_sim::scenario::{self, Runner, SimRunner};
+use wolfden_sim::world::World;
+use wolfden_sim::world::outages::GroupOutage;
+use wolfden_sim::world::settle::Pending;
+use wolfden_view::history::Incident;
+use wolfden_view::simulation::Conditions;
+
+use super::verdict::is_consequence;
+use super::{Cause, ForecastError, OutageSample, Question};
+use crate::sweep::{self, ClusterStatus};
+
+/// How long the copy is watched before the question.
+const LEAD_MS: u64 = 200;
+/// The longest `wait` in a question.
+const MAX_WAIT: Millis = Millis(3_600_000);
+
+/// What one run has shown.
+pub(crate) struct RunResult {
+    pub(super) had_quorum: bool,
+    pub(super) has_quorum: bool,
+    /// For some time no node could run anything.
+    pub(super) was_interrupted: bool,
+    /// What was still pending at the time limit.
+    pub(crate) pending: Option<Pending>,
+    /// Until the last change.
+    pub(crate) duration_ms: u64,
+    pub(crate) after: ClusterStatus,
+    /// Of the groups that were online before the question, without the core groups.
+    pub(crate) outages: Vec<GroupOutage>,
+    /// In the end, links between nodes are cut.
+    pub(super) has_cut_links: bool,
+    pub(super) cause: Option<Cause>,
+    pub(super) refusal: Option<String>,
+    /// The nodes whose drain has failed meanwhile.
+    pub(super) undrained: Vec<String>,
+    /// The nodes that had quorum, and in the end run without it.
+    pub(super) dropped_out: Vec<String>,
+    /// The state of the copy before the question.
+    pub(super) state_before: Option<ClusterState>,
+    /// The groups that had resources before the question, by name.
+    pub(super) groups: BTreeMap<String, GroupResult>,
+}
+
+pub(super) struct GroupResult {
+    /// Where it was online before, and where it is in the end.
+    pub(super) from: Option<String>,
+    pub(super) to: Option<String>,
+    /// `None` if it was not interrupted.
+    pub(super) outage: Option<OutageSample>,
+    /// Its state in the end; `None` if it was deleted.
+    pub(super) state: Option<GroupState>,
+    /// The run reached its time limit while the cluster was still changing.
+    pub(super) is_unsettled: bool,
+    /// In the end it should be online.
+    pub(super) is_wanted: bool,
+    /// A resource of it had failed before the question.
+    pub(super) had_failed: bool,
+    /// After a start of the cluster it waited in vain for its preferred node.
+    pub(super) has_waited: bool,
+    /// Why the cluster does not start it in the end, as a clause.
+    pub(super) obstacle: Option<String>,
+    pub(super) resources: Vec<String>,
+}
+
+struct ForecastRunner<'a> {
+    runner: SimRunner,
+    conditions: &'a Conditions,
+    was_interrupted: bool,
+    last_change: Time,
+    /// The groups that have waited until the end of ClusterGroupWaitDelay.
+    waited: BTreeSet<Guid>,
+}
+
+/// `conditions` has the times of resources that the question creates. `finds_cause`: a history is recorded, to learn what it calls the incident.
+pub(crate) fn play(
+    world: World,
+    conditions: &Conditions,
+    question: &Question,
+    finds_cause: bool,
+) -> Result<RunResult, ForecastError> {
+    let runner = SimRunner::from_copy(world);
+    let mut player =
+        ForecastRunner { runner, conditions, was_interrupted: false, last_change: Time(0), waited: BTreeSet::new() };
+    for line in &question.setup {
+        if let Some(problem) = player.play_line(line)? {
+            return Err(ForecastError::Line { line: line.clone(), problem });
+        }
+    }
+    if !question.setup.is_empty() {
+        player.settle();
+    }
+    player.was_interrupted = false;
+    let world = player.world();
+    if finds_cause {
+        world.record_history();
+    }
+    // What is there before the question must not seem to follow from it.
+    world.run_for(LEAD_MS);
+    world.measure_outages();
+    let asked_at = world.now;
+    let had_quorum = sweep::has_quorum(world);
+    let before = world.outages_with_core_groups().groups;
+    let state_before = world.newest_state().cloned();
+    let had_lease = responsive_nodes(world, true);
+    let mut refusal = None;
+    for line in question.lines.iter().filter(|line| !line.trim().is_empty()) {
+        refusal = player.play_line(line)?;
+        if refusal.is_some() {
+            break;
+        }
+    }
+    let pending = player.settle();
+    let waited = std::mem::take(&mut player.waited);
+    let (was_interrupted, duration_ms) = (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
+    let world = player.world();
+    let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
+    for (before, after) in before.into_iter().zip(world.outages_with_core_groups().groups) {
+        let name = after.name;
+        let outage = after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
+            start_ms,
+            length_ms: after.node.is_some().then_some(after.total_ms),
+            node: after.node.clone(),
+        });
+        let state = match world.newest_state() {
+            Some(state) => state.find_group(&name).map(|group| state.group_state(group.id)),
+            None => Some(GroupState::Offline),
+        };
+        let resources = state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
+        let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
+        let group = world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
+        let is_wanted = group.is_some_and(|(state, id)| state.resources_of(id).any(|each| state.is_wanted(each)));
+        let reasons = group.filter(|_| has_quorum && is_wanted).map(|(state, id)| state.group_offline_reasons(id));
+        let obstacle = reasons.into_iter().flatten().next();
+        let has_waited = group.is_some_and(|(_, id)| waited.contains(&id));
+        let (from, to) = (before.node, after.node);
+        groups.insert(
+            name,
+            GroupResult {
+                from,
+                to,
+                outage,
+                state,
+                is_unsettled: pending.is_some(),
+                is_wanted,
+                had_failed,
+                has_waited,
+                obstacle,
+                resources,
+            },
+        );
+    }
+    let failed_before = failed_drains(state_before.as_ref());
+    let mut undrained = failed_drains(world.newest_state());
+    undrained.retain(|node| !failed_before.contains(node));
+    let mut dropped_out = responsive_nodes(world, false);
+    dropped_out.retain(|node| had_lease.contains(node));
+    let cause = world.history().and_then(|history| only_cause(&history.incidents, asked_at));
+    Ok(RunResult {
+        had_quorum,
+        has_quorum,
+        was_interrupted,
+        pending,
+        duration_ms,
+        after: sweep::cluster_status(world),
+        outages: world.outages().groups.into_iter().filter(|outage| outage.was_online).collect(),
+        has_cut_links: !world.cuts().is_empty(),
+        cause,
+        refusal,
+        undrained,
+        dropped_out,
+        state_before,
+        groups,
+    })
+}
+
+impl ForecastRunner<'_> {
+    fn world(&mut self) -> &mut World {
+        self.runner.world_mut().expect("the runner was made from a world")
+    }
+
+    /// Returns the cluster's refusal, if there is one.
+    fn play_line(&mut self, line: &str) -> Result<Option<String>, ForecastError> {
+        let steps = scenario::parse_steps(line, self.runner.names());
+        for step in steps.map_err(|failure| ForecastError::Line { line: line.to_owned(), problem: failure.text })? {
+            if let Some(refusal) = self.play_step(line, step.kind)? {
+                return Ok(Some(refusal));
+            }
+        }
+        Ok(None)
+    }
+
+    fn play_step(&mut self, line: &str, kind: StepKind) -> Result<Option<String>, ForecastError> {
+        let error = |problem: String| ForecastError::Line { line: line.to_owned(), problem };
+        if let StepKind::Action(Action::Operation(operation)) = &kind {
+            match self.runner.execute(operation, line).map_err(|problem| error(problem.to_string()))? {
+                Ok(()) => {}
+                Err(RequestError::Refused(refusal)) => return Ok(Some(refusal.message)),
+                Err(RequestError::Unknown(reason)) => return Ok(Some(reason)),
+            }
+        } else if let StepKind::Advance(moment) = kind {
+            let span = if let Moment::After(span) = moment { Some(span) } else { None };
+            let span = span.filter(|span| *span <= MAX_WAIT);
+            self.wait(span.ok_or_else(|| error("use 'wait SPAN' to advance time by up to one hour".to_owned()))?);
+        } else if matches!(kind, StepKind::Until { condition: Condition::Settled, .. }) {
+            self.settle();
+        } else {
+            let script = Script { steps: vec![Step { line: 1, text: line.to_owned(), kind }], ..Script::default() };
+            if let Some(failure) = scenario::run_script(&script, &mut self.runner).into_iter().next() {
+                let problem = failure.text.strip_prefix(&format!("{line}: ")).unwrap_or(&failure.text);
+                return Err(error(problem.to_owned()));
+            }
+        }
+        let conditions = self.conditions;
+        let world = self.world();
+        if let Some(state) = world.newest_state().cloned() {
+            state.resources.values().for_each(|resource| world.set_call_times(resource, conditions));
+        }
+        Ok(None)
+    }
+
+    fn wait(&mut self, span: Millis) {
+        let world = self.world();
+        let mut was_interrupted = false;
+        world.run_until(world.now + span, |world| was_interrupted |= !may_run_resources(world));
+        world.take_observations();
+        self.was_interrupted |= was_interrupted;
+    }
+
+    /// Returns what is still pending at the time limit.
+    fn settle(&mut self) -> Option<Pending> {
+        let world = self.runner.world_mut().expect("the runner was made from a world");
+        let mut waiting: Vec<Guid> = Vec::new();
+        let mut wait_until = None;
+        let result = world.settle_observed(&mut |world| {
+            self.was_interrupted |= !may_run_resources(world);
+            let Some(state) = world.quorate_state() else { return };
+            if wait_until.is_some_and(|until| state.at >= until) {
+                self.waited.extend(&waiting);
+            }
+            wait_until = state.cold_start.wait_until;
+            waiting = state.cold_start.waiting.iter().copied().collect();
+        });
+        self.last_change = *result.as_ref().unwrap_or(&world.now);
+        result.err()
+    }
+}
+
+/// The names of the nodes whose service runs with a lease, or without one.
+fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
+    let machines = world.machines.values().filter(|m| m.is_responsive() && m.holds_lease(world.now) == has_lease);
+    machines.map(|machine| machine.name.clone()).collect()
+}
+
+fn has_failed(state: &ClusterState, group: &str) -> bool {
+    state.find_group(group).is_some_and(|group| state.group_state(group.id) == GroupState::Failed)
+}
+
+/// The nodes whose drain has failed.
+fn failed_drains(state: Option<&ClusterState>) -> Vec<String> {
+    let nodes = state.into_iter().flat_map(|state| state.nodes.values());
+    nodes.filter(|node| node.paused && node.drain == DrainStatus::Failed).map(|node| node.config.name.clone()).collect()
+}
+
+/// The cause of the first incident since a time, unless a later one is more than a consequence.
+fn only_cause(incidents: &[Incident], since: Time) -> Option<Cause> {
+    let mut incidents = incidents.iter().filter(|incident| incident.from >= since.0);
+    let first = incidents.next()?;
+    incidents.all(is_consequence).then(|| Cause::of(first))
+}
+
+/// Whether some node has a lease or grace.
+fn may_run_resources(world: &World) -> bool {
+    world.machines.values().filter(|machine| machine.is_responsive()).any(|machine| {
+        let is_in_grace = |engine: &Engine| engine.runs_until().is_some_and(|until| until > machine.clock(world.now));
+        machine.holds_lease(world.now) || machine.engine.as_ref().is_some_and(is_in_grace)
+    })
+}
+
+fn resource_names(state: &ClusterState, group: &str) -> Vec<String> {
+    let resources = state.find_group(group).into_iter().flat_map(|group| &group.resources);
+    resources.map(|id| state.resource_name(*id)).collect()
+}

@@ -1,0 +1,93 @@
+//! Scenarios on a terminal, and as JSON.
+
+use std::fmt::Write as _;
+
+use serde_json::{Value, json};
+use wolfden_sim::scenario::script::{Condition, StepKind};
+use wolfden_sim::scenario::{Failure, Verdict, golden, parse, syntax_lines};
+
+use super::{RunnerKind, ScenarioRun, verdict_name};
+
+/// Width of the verdict on a terminal.
+const VERDICT_COLUMNS: usize = 10;
+
+/// Formats a result for a terminal: the verdict on one line, then the failures and the log diff, or the invariants
+/// that were broken as expected.
+#[must_use]
+pub fn text(run: &ScenarioRun) -> String {
+    let report = &run.report;
+    let label = match report.verdict {
+        Verdict::Passed => "passed",
+        Verdict::Failed => "FAILED",
+        Verdict::Unreadable => "UNREADABLE",
+    };
+    let has_golden = golden::split(&run.text).1.is_some();
+    let suffix = match (run.runner, report.verdict, run.updated, has_golden) {
+        (RunnerKind::Real, Verdict::Passed | Verdict::Failed, _, _) => " (with real processes)",
+        (RunnerKind::Simulated, _, true, _) => " (its expected log was written)",
+        (RunnerKind::Simulated, Verdict::Passed, false, false) if golden::names_a_source(&run.text) => {
+            " (not updated, because it cites a source)"
+        }
+        (RunnerKind::Simulated, Verdict::Passed, false, false) => " (it has no expected log; --update writes one)",
+        (RunnerKind::Simulated | RunnerKind::Real, Verdict::Passed | Verdict::Failed | Verdict::Unreadable, _, _) => "",
+    };
+    let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
+    text.push_str(&failures(&report.failures));
+    if report.verdict == Verdict::Passed {
+        for step in parse(golden::split(&run.text).0).map(|script| script.steps).unwrap_or_default() {
+            if let StepKind::Expect(Condition::Broken { invariant }) = step.kind {
+                let _ = writeln!(text, "    it breaks the invariant {invariant}, as line {} expects", step.line);
+            }
+        }
+    }
+    for line in report.diff.iter().flat_map(|d| d.lines()) {
+        let _ = writeln!(text, "    {line}");
+    }
+    text
+}
+
+/// Formats failures, one per line.
+#[must_use]
+pub fn failures(failures: &[Failure]) -> String {
+    failures.iter().fold(String::new(), |mut text, failure| {
+        let _ = writeln!(text, "    {failure}");
+        text
+    })
+}
+
+/// A sentence counting each verdict.
+#[must_use]
+pub fn summary(verdicts: &[Verdict]) -> String {
+    let count = |verdict| verdicts.iter().filter(|v| **v == verdict).count();
+    let unreadable = match count(Verdict::Unreadable) {
+        0 => String::new(),
+        number => format!(", {number} unreadable"),
+    };
+    format!("{} passed, {} failed{unreadable}\n", count(Verdict::Passed), count(Verdict::Failed))
+}
+
+/// One object on one line: file, stage, verdict, updated, description, failures, difference, log.
+#[must_use]
+pub fn json(run: &ScenarioRun) -> String {
+    let report = &run.report;
+    let failures: Vec<Value> =
+        report.failures.iter().map(|f| json!({ "Line": f.line, "Column": f.column, "Text": f.text })).collect();
+    let description = parse(golden::split(&run.text).0).map(|script| script.description).unwrap_or_default();
+    let object = json!({
+        "File": run.file,
+        "Stage": run.runner.as_str(),
+        "Verdict": verdict_name(report.verdict),
+        "Updated": run.updated,
+        "Description": description,
+        "Failures": failures,
+        "Difference": report.diff,
+        "Log": report.log,
+    });
+    format!("{object}\n")
+}
+
+/// The syntax of every line, one per row, for the help and the guide.
+#[must_use]
+pub fn syntax_list() -> String {
+    syntax_lines().fold(String::new(), |text, syntax| text + syntax + "\n")
+}

@@ -1,0 +1,360 @@
+//! Which heartbeats suit a cluster: waiting longer for them lengthens the outage after a real loss, and waiting less takes
+//! more drop-outs of the network for losses.
+//!
+//! Each run makes two copies of the cluster. In one a node or a site is lost, and the outage is measured. In the other it
+//! is cut off for a random time, and a removal from the membership counts as a false failover.
+//!
+//! Lengths of drop-outs are exponentially distributed, and nearly all are shorter than the outage that a cluster is
+//! certain to survive (docs/internals/membership.md). Only the longer ones are drawn, so one run stands for the time in which one of
+//! those occurs (importance sampling).
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use wolfden_api::object::Object;
+use wolfden_api::registry::Value;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Millis, NodeId, Operation, names};
+use wolfden_engine::quorum::{Layout, VotesError, advise};
+use wolfden_engine::state::{NodeState, properties};
+use wolfden_sim::rng::Rng;
+use wolfden_sim::scenario::Failure;
+use wolfden_sim::scenario::quote_name;
+use wolfden_sim::scenario::script::DEFAULT_SEED;
+use wolfden_sim::world::World;
+use wolfden_sim::world::outages::Outages;
+
+use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
+use crate::sweep::{Case, Source, SweepError};
+use crate::validation::layout_of;
+
+pub(super) const DAY_MS: f64 = 86_400_000.0;
+/// A range is divided into at most this many steps.
+const MAX_STEPS: u32 = 6;
+const DEFAULT_RUNS: u64 = 20;
+const MAX_RUNS: u64 = 1_000;
+const DEFAULT_DROPOUTS_PER_DAY: f64 = 6.0;
+const MAX_DROPOUTS_PER_DAY: f64 = 1_000.0;
+/// The default length of a drop-out is the detection time divided by this.
+const DETECTION_TO_DROPOUT: f64 = 5.0;
+const MAX_MEAN_DROPOUT_S: f64 = 600.0;
+/// One run stands for 30,000 years at most. The rate is then too high, and still negligible.
+const MAX_REPRESENTED_MS: f64 = 1e15;
+/// The site to which the witness is moved.
+pub(super) const SEPARATE_SITE: &str = "a separate site";
+
+/// What is studied. Whatever is `None` is chosen to suit the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub struct Plan {
+    /// One of [`Design::properties`]; by default the threshold.
+    pub property: Option<String>,
+    /// What is lost and what drops out: a site if there are several, else a node. By default the one with most resources.
+    pub subject: Option<String>,
+    /// The lowest value of the property.
+    pub from: Option<u32>,
+    /// The highest.
+    pub to: Option<u32>,
+    /// The values between those two. By default they are evenly spaced.
+    pub values: Vec<u32>,
+    pub dropouts_per_day: Option<f64>,
+    pub mean_dropout_s: Option<f64>,
+    /// At each value.
+    pub runs: Option<u64>,
+    pub first_seed: Option<u64>,
+}
+
+/// A [`Plan`] with all its values, for one cluster. The points of its study are `values` for each of `placements` in turn.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Design {
+    /// The threshold and the delay between the nodes that are farthest apart, such as `CrossSiteThreshold`.
+    pub properties: [String; 2],
+    /// The one that is varied.
+    pub property: String,
+    /// Its present value.
+    pub current: u32,
+    /// The present delay times the present threshold.
+    pub detection_ms: u64,
+    /// What may be lost.
+    pub subjects: Vec<Subject>,
+    pub are_subjects_sites: bool,
+    /// The name of the one that is.
+    pub subject: String,
+    pub from: u32,
+    pub to: u32,
+    pub dropouts_per_day: f64,
+    pub mean_dropout_s: f64,
+    pub runs: u64,
+    /// Ascending; the present one is among them.
+    pub values: Vec<u32>,
+    /// The present place of the witness, and then a better one if there is one.
+    pub placements: Vec<Placement>,
+    /// The site of the witness, which need not have nodes; `None` if there is no witness, or its site is not known.
+    pub witness_site: Option<String>,
+}
+
+/// A site with nodes that are up, or such a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Subject {
+    pub name: String,
+    pub nodes: Vec<String>,
+    #[serde(skip)]
+    ids: Vec<NodeId>,
+}
+
+/// A place of the witness.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Placement {
+    /// As in `Witness at site A`; empty if that does not matter.
+    pub label: String,
+    /// The single failures that stop the cluster, as in `losing site A`.
+    pub fatal: Vec<String>,
+}
+
+impl Study {
+    /// The study of a cluster's heartbeats, and its design, which [concludes](Design::conclude) from the rows. The duration of
+    /// a row is the time that its drop-out stands for.
+    ///
+    /// # Errors
+    /// If a value of the plan is invalid, or the cluster has nothing to study.
+    pub fn of_heartbeats(plan: &Plan, source: Source) -> Result<(Study, Design), StudyError> {
+        let mut world = source.world(DEFAULT_SEED)?;
+        world.measure_outages();
+        let online = world.outages().groups.into_iter().filter(|group| group.was_online);
+        let groups: Vec<String> = online.map(|group| group.name).collect();
+        if groups.is_empty() {
+            return Err(StudyError::NoGroupOnline);
+        }
+        let design = Design::new(&world, plan)?;
+        let definition = [source.definition(), format!("{design:?}").into_bytes()].concat();
+        let shared = Arc::new((source, design.clone()));
+        let mut points = Vec::new();
+        for (index, placement) in design.placements.iter().enumerate() {
+            for value in design.values.iter().copied() {
+                let mut settings = vec![Setting { name: design.property.clone(), value: value.to_string() }];
+                let place = Setting { name: "layout".to_owned(), value: placement.label.clone() };
+                settings.extend((design.placements.len() > 1).then_some(place));
+                let experiment = LossAndDropout { shared: Arc::clone(&shared), value, moves_witness: index > 0 };
+                let experiment = Experiment::Heartbeats(Box::new(experiment));
+                points.push(Point { settings, groups: groups.clone(), experiment });
+            }
+        }
+        Ok((
+            Study::new(
+                &definition,
+                points,
+                Seeds { first: plan.first_seed.unwrap_or(DEFAULT_SEED), count: design.runs },
+            )?,
+            design,
+        ))
+    }
+}
+
+impl Design {
+    fn new(world: &World, plan: &Plan) -> Result<Design, StudyError> {
+        let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
+        let heartbeats = state.config.heartbeats();
+        let properties = ["Threshold", "Delay"].map(|suffix| format!("{}{suffix}", heartbeats.span));
+        let index = choose("Property", plan.property.as_deref(), &properties)?.unwrap_or(0);
+        let (property, current) = (properties[index].clone(), [heartbeats.threshold, heartbeats.delay.to_u32()][index]);
+        let (are_subjects_sites, subjects) = subjects(world);
+        if subjects.len() < 2 {
+            return Err(StudyError::SingleNode);
+        }
+        let load = |index: &usize| {
+            let machines = subjects[*index].ids.iter().filter_map(|node| world.machines.get(node));
+            let online = machines.flat_map(|machine| machine.instances.iter().filter(|(_, one)| one.is_running));
+            online.filter(|(id, _)| !state.is_quorum_resource(**id)).count()
+        };
+        let subject_names: Vec<String> = subjects.iter().map(|subject| subject.name.clone()).collect();
+        let chosen = choose("Subject", plan.subject.as_deref(), &subject_names)?;
+        let chosen = chosen.or_else(|| (0..subjects.len()).rev().max_by_key(load)).unwrap_or(0);
+        let (from, to) = range(plan, &property, current)?;
+        let step = (to - from).div_ceil(MAX_STEPS).max(1) as usize;
+        let mut values = if plan.values.is_empty() { (from..=to).step_by(step).collect() } else { plan.values.clone() };
+        values.extend([to, current]);
+        values.sort_unstable();
+        values.dedup();
+        let runs = plan.runs.unwrap_or(DEFAULT_RUNS);
+        if !(1..=MAX_RUNS).contains(&runs) {
+            return Err(invalid("Runs", format!("Choose between 1 and {MAX_RUNS} runs.")));
+        }
+        let detection_ms = heartbeats.detection_time().0;
+        let per_day = plan.dropouts_per_day.unwrap_or(DEFAULT_DROPOUTS_PER_DAY);
+        let mean_s = plan.mean_dropout_s.unwrap_or(detection_ms as f64 / 1_000.0 / DETECTION_TO_DROPOUT);
+        let layout = layout_of(world, state);
+        Ok(Design {
+            properties,
+            property,
+            current,
+            detection_ms,
+            subjects,
+            are_subjects_sites,
+            subject: subject_names[chosen].clone(),
+            from,
+            to,
+            dropouts_per_day: positive("DropoutsPerDay", per_day, MAX_DROPOUTS_PER_DAY)?,
+            mean_dropout_s: positive("MeanDropoutS", mean_s, MAX_MEAN_DROPOUT_S)?,
+            runs,
+            values,
+            placements: placements(&layout)?,
+            witness_site: layout.witness_site,
+        })
+    }
+
+    /// Cuts the subject off from the other nodes for this long, and returns whether a running node was removed.
+    pub fn removes_a_node(&self, world: &mut World, length: Millis) -> bool {
+        let mut links = self.links(world);
+        // A link that is cut already stays so.
+        links.retain(|link| !world.cuts().contains(link));
+        let detection_ms = world.newest_state().map_or(0, |state| state.config.detection_time().0);
+        world.measure_outages();
+        for (is_cut, span) in [(true, length), (false, Millis(detection_ms))] {
+            links.iter().for_each(|(a, b)| world.cut(*a, *b, is_cut));
+            pass(world, span);
+        }
+        let outages = world.outages();
+        outages.false_removals + outages.partition_removals > 0
+    }
+
+    /// The longest drop-out of the subject that a cluster is certain to survive: the detection time less one delay.
+    fn survived_ms(&self, world: &World) -> u64 {
+        let Some(state) = world.newest_state() else { return 0 };
+        let pairs = self.links(world).into_iter().map(|(node, other)| state.heartbeats_between(node, other));
+        pairs.map(|pair| pair.detection_time().0.saturating_sub(pair.delay.0)).min().unwrap_or(0)
+    }
+
+    /// From each node of the subject to each other one.
+    fn links(&self, world: &World) -> Vec<(NodeId, NodeId)> {
+        let own = self.subject_ids();
+        let others = || world.machines.keys().filter(|other| !own.contains(other));
+        own.iter().flat_map(|node| others().map(move |other| (*node, *other))).collect()
+    }
+
+    fn subject_ids(&self) -> &[NodeId] {
+        self.subjects.iter().find(|subject| subject.name == self.subject).map_or(&[], |subject| subject.ids.as_slice())
+    }
+}
+
+/// The experiment at one point.
+#[derive(Clone, Debug)]
+pub(super) struct LossAndDropout {
+    pub(super) shared: Arc<(Source, Design)>,
+    value: u32,
+    moves_witness: bool,
+}
+
+impl LossAndDropout {
+    pub(super) fn run(&self, seed: u64) -> Row {
+        self.try_run(seed).unwrap_or_else(|error| Row { failure: Some(error.to_string()), ..Row::default() })
+    }
+
+    fn try_run(&self, seed: u64) -> Result<Row, SweepError> {
+        let design = &self.shared.1;
+        let mut rng = Rng::new(seed).fork();
+        let verb = if design.are_subjects_sites { "kill site" } else { "kill" };
+        let fault = format!("{verb} {}", quote_name(&design.subject));
+        let groups = Case::run(self.world(seed, &mut rng)?, &[fault], false)?.outages;
+        let mut world = self.world(seed, &mut rng)?;
+        let (survived_ms, mean_ms) = (design.survived_ms(&world), design.mean_dropout_s * 1_000.0);
+        let is_removed = design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
+        let represented_ms = DAY_MS / design.dropouts_per_day * (survived_ms as f64 / mean_ms).exp();
+        let duration_ms = represented_ms.min(MAX_REPRESENTED_MS) as u64;
+        Ok(Row::from(Outages { duration_ms, false_removals: u64::from(is_removed), partition_removals: 0, groups }))
+    }
+
+    /// A copy with the values of this point, at a random moment among its heartbeats.
+    fn world(&self, seed: u64, rng: &mut Rng) -> Result<World, SweepError> {
+        let (source, design) = &*self.shared;
+        let mut world = source.world(seed)?;
+        let witness = world.newest_state().and_then(|state| Some(state.quorum.witness.as_ref()?.resource));
+        if let Some(witness) = witness.filter(|_| self.moves_witness) {
+            world.sites.place_device(SEPARATE_SITE, witness);
+        }
+        if self.value != design.current {
+            let values = vec![(design.property.clone(), Some(Value::dword(self.value)))];
+            let result = world.execute(Operation::SetProperties { object: Object::Cluster, values });
+            result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
+            let _ = world.settle();
+        }
+        let heartbeats = world.newest_state().ok_or(SweepError::NoNodeUp)?.config.heartbeats();
+        pass(&mut world, Millis(rng.between(0, heartbeats.delay.0)));
+        Ok(world)
+    }
+}
+
+/// The index of the name that is wanted, if one is.
+fn choose(field: &'static str, wanted: Option<&str>, choices: &[String]) -> Result<Option<usize>, StudyError> {
+    let find = |wanted: &str| choices.iter().position(|choice| names::same(choice, wanted));
+    let unknown = || invalid(field, format!("Choose one of {}.", choices.join(", ")));
+    wanted.map(|wanted| find(wanted).ok_or_else(unknown)).transpose()
+}
+
+/// The sites with nodes that are up if there are several, and else those nodes; the first result says which.
+fn subjects(world: &World) -> (bool, Vec<Subject>) {
+    let Some(state) = world.newest_state() else { return (false, Vec::new()) };
+    let subject = |name: &str, ids: Vec<NodeId>| {
+        let nodes = ids.iter().filter_map(|id| state.nodes.get(id)).map(|node| node.config.name.clone()).collect();
+        Subject { name: name.to_owned(), nodes, ids }
+    };
+    let up = || state.nodes.values().filter(|node| node.state == NodeState::Up);
+    let mut sites: Vec<Subject> =
+        world.sites.sites().iter().map(|site| subject(site, world.sites.nodes_at(site))).collect();
+    sites.retain(|site| up().any(|node| site.ids.contains(&node.id)));
+    match sites.len() > 1 {
+        true => (true, sites),
+        false => (false, up().map(|node| subject(&node.config.name, vec![node.id])).collect()),
+    }
+}
+
+fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyError> {
+    let known = properties::find(Kind::Cluster, property);
+    let bound = |value: Option<u64>| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(current);
+    let (min, max) = (bound(known.and_then(|known| known.min)), bound(known.and_then(|known| known.max)));
+    let from = plan.from.unwrap_or((current / 2).clamp(min, max));
+    let to = plan.to.unwrap_or(current.saturating_mul(2).clamp(min, max).max(from));
+    if !(min..=max).contains(&from) {
+        return Err(invalid("From", format!("{property} takes values from {min} to {max}.")));
+    }
+    if !(from..=max).contains(&to) {
+        return Err(invalid("To", format!("Enter a value from {from} to {max}.")));
+    }
+    Ok((from, to))
+}
+
+/// The present place, and a separate site if the witness shares one with nodes and would do better without.
+fn placements(layout: &Layout) -> Result<Vec<Placement>, VotesError> {
+    let fatal_of = |layout: &Layout| -> Result<Vec<String>, VotesError> {
+        let current = advise(layout)?.candidates.into_iter().find(|candidate| candidate.is_current);
+        Ok(current.map(|candidate| candidate.fatal).unwrap_or_default())
+    };
+    let label = layout.witness_site.as_ref().map(|site| format!("Witness at site {site}")).unwrap_or_default();
+    let present = Placement { label, fatal: fatal_of(layout)? };
+    let mut separate = layout.clone();
+    separate.witness_site = None;
+    let moved = Placement { label: format!("Witness at {SEPARATE_SITE}"), fatal: fatal_of(&separate)? };
+    Ok(if moved.fatal.len() < present.fatal.len() { vec![present, moved] } else { vec![present] })
+}
+
+fn pass(world: &mut World, span: Millis) {
+    world.run_until(world.now + span, |_| {});
+    world.take_observations();
+}
+
+pub(super) fn positive(field: &'static str, value: f64, max: f64) -> Result<f64, StudyError> {
+    if value > 0.0 && value <= max {
+        Ok(value)
+    } else {
+        Err(invalid(field, format!("Enter a number greater than 0 and no greater than {max}.")))
+    }
+}
+
+fn invalid(field: &'static str, message: String) -> StudyError {
+    StudyError::InvalidField { field, message }
+}

@@ -1,0 +1,53 @@
+//! Guesses missing dependencies from the resource types: a cluster log dump has none, and a registry may store them in
+//! an undocumented form.
+
+use wolfden_api::names::same;
+
+use crate::document::{Document, Group, Resource};
+use crate::findings::{Findings, Treatment};
+
+const ADDRESS_TYPES: [&str; 3] = ["IP Address", "IPv6 Address", "IPv6 Tunnel Address"];
+const NAME_TYPES: [&str; 2] = ["Network Name", "Distributed Network Name"];
+const DISK_TYPES: [&str; 1] = ["Physical Disk"];
+/// Dependent and provider types, for types that do not simply depend on disks and names.
+const TYPE_DEPENDENCIES: [(&str, &str); 2] =
+    [("Virtual Machine", "Virtual Machine Configuration"), ("MSMQTriggers", "MSMQ")];
+
+/// Infers dependencies, but only if the document has none at all.
+pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {
+    if document.resources().any(|(_, resource)| resource.depends_on.is_some()) {
+        return;
+    }
+    for group in &mut document.groups {
+        let guessed: Vec<Option<String>> =
+            group.resources.iter().map(|resource| infer_expression(group, resource)).collect();
+        for (resource, guessed) in group.resources.iter_mut().zip(guessed) {
+            if let Some(text) = &guessed {
+                let subject = format!("the dependencies of '{}'", resource.name);
+                findings.add(Treatment::Guessed, subject, format!("{text}, as is usual for this resource type"));
+            }
+            resource.depends_on = guessed;
+        }
+    }
+}
+
+fn infer_expression(group: &Group, resource: &Resource) -> Option<String> {
+    let has_type = |item: &Resource, types: &[&str]| types.iter().any(|type_name| same(type_name, &item.type_name));
+    let references_to = |types: &[&str]| -> Vec<String> {
+        let others = group.resources.iter().filter(|item| item.name != resource.name && has_type(item, types));
+        others.map(|item| format!("[{}]", item.name)).collect()
+    };
+    let clauses: Vec<String> = match () {
+        () if has_type(resource, &ADDRESS_TYPES) || has_type(resource, &DISK_TYPES) => Vec::new(),
+        // Addresses of several subnets: one of them is enough.
+        () if has_type(resource, &NAME_TYPES) => {
+            Some(references_to(&ADDRESS_TYPES).join(" or ")).filter(|clause| !clause.is_empty()).into_iter().collect()
+        }
+        () => match TYPE_DEPENDENCIES.iter().find(|(dependent, _)| same(dependent, &resource.type_name)) {
+            Some((_, provider)) => references_to(&[*provider]),
+            None => references_to(&DISK_TYPES).into_iter().chain(references_to(&NAME_TYPES)).collect(),
+        },
+    };
+    Some(clauses.iter().map(|clause| format!("({clause})")).collect::<Vec<_>>().join(" and "))
+        .filter(|text| !text.is_empty())
+}

@@ -1,0 +1,288 @@
+//! Creates missing objects: groups, resources and types by one import, sets and rules by their own commands.
+//!
+//! The imported registry text holds only the new objects, plus any existing ones they need, such as a group that gains
+//! a resource.
+
+use std::collections::BTreeMap;
+
+use wolfden_api::codes::win32;
+use wolfden_api::names::{find as find_name, fold, same};
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value, ValueType};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Operation, Refusal};
+use wolfden_engine::state::RULE_TYPES;
+use wolfden_engine::state::model::dependency::Expression;
+use wolfden_engine::state::properties::common;
+use wolfden_engine::state::{ClusterState, ImportOutcome, properties};
+
+use super::{DiffAction, Planner, Subject, find_object};
+use crate::document::{Document, Group, Resource};
+use crate::name_references::{id_lookup, resolve};
+use crate::setting::{Setting, SettingError, Settings};
+use crate::{NODE_ID_PROPERTIES, Problem, SIMULATED, derive_id};
+
+/// The cluster's group that corresponds to a group of the document: by type for core groups, otherwise by name.
+pub(super) fn matching_group(state: &ClusterState, group: &Group) -> Option<Guid> {
+    let core_type = group.group_type.filter(|kind| crate::CORE_GROUP_TYPES.contains(kind));
+    let by_type = core_type.and_then(|kind| state.groups.values().find(|existing| existing.config.group_type == kind));
+    by_type.or_else(|| state.find_group(&group.name)).map(|existing| existing.id)
+}
+
+/// The ids of all groups and resources of the document, existing or new, by folded name.
+struct ObjectIds {
+    groups: BTreeMap<String, Guid>,
+    resources: BTreeMap<String, Guid>,
+}
+
+impl ObjectIds {
+    fn new(state: &ClusterState, document: &Document) -> ObjectIds {
+        let new_id = |kind, name: &str| {
+            // The derived id may belong to an object that has since been renamed.
+            let is_unused = |id: &Guid| !state.groups.contains_key(id) && !state.resources.contains_key(id);
+            (state.applied..).map(|salt| derive_id(kind, name, salt)).find(is_unused).expect("few ids are taken")
+        };
+        let group = |item: &Group| matching_group(state, item).unwrap_or_else(|| new_id(Kind::Group, &item.name));
+        let resource = |item: &Resource| {
+            let existing = state.find_resource(&item.name).map(|existing| existing.id);
+            existing.unwrap_or_else(|| new_id(Kind::Resource, &item.name))
+        };
+        ObjectIds {
+            groups: document.groups.iter().map(|item| (fold(&item.name), group(item))).collect(),
+            resources: document.resources().map(|(_, item)| (fold(&item.name), resource(item))).collect(),
+        }
+    }
+
+    fn find(&self, state: &ClusterState, kind: Kind, name: &str) -> Option<String> {
+        let id = match kind {
+            Kind::Group => self.groups.get(&fold(name)),
+            Kind::Resource => self.resources.get(&fold(name)),
+            Kind::Cluster
+            | Kind::Node
+            | Kind::ResourceType
+            | Kind::Network
+            | Kind::NetInterface
+            | Kind::GroupSet
+            | Kind::AffinityRule => None,
+        };
+        id.map(ToString::to_string).or_else(|| id_lookup(state)(kind, name))
+    }
+}
+
+impl Planner<'_> {
+    /// Creates every type, group and resource of the document that the cluster lacks.
+    pub(super) fn create(&mut self) {
+        let ids = ObjectIds::new(&self.scratch.state, self.document);
+        let mut batch = Batch::at("");
+        for resource_type in &self.document.resource_types {
+            if self.scratch.state.find_type(&resource_type.name).is_ok() {
+                continue;
+            }
+            let library = if resource_type.library.is_empty() { SIMULATED } else { &resource_type.library };
+            let key = format!("ResourceTypes\\{}", resource_type.name);
+            batch = batch.create_key(&key).set_value(common::resource_type::DLL_NAME, Value::sz(library));
+            batch =
+                batch.set_value("Name", Value::sz(resource_type.display_name.as_ref().unwrap_or(&resource_type.name)));
+            batch = self.with_properties(batch, &ids, Kind::ResourceType, &resource_type.properties);
+            batch = self.with_parameters(batch, &ids, &format!("{key}\\Parameters"), &resource_type.parameters);
+        }
+        for group in &self.document.groups {
+            let is_new = matching_group(&self.scratch.state, group).is_none();
+            let exists = |item: &&Resource| self.scratch.state.find_resource(&item.name).is_some();
+            let new_resources: Vec<&Resource> = group.resources.iter().filter(|item| !exists(item)).collect();
+            if !is_new && new_resources.is_empty() {
+                continue;
+            }
+            let key = format!("Groups\\{}", ids.groups[&fold(&group.name)]);
+            let id_of = |resource: &Resource| ids.resources[&fold(&resource.name)];
+            let contents = new_resources.iter().map(|item| id_of(item).to_string());
+            batch = batch.create_key(&key).set_value("Contains", Value::multi_sz(contents));
+            if is_new {
+                batch = self.with_group(batch, &ids, &key, group);
+            }
+            for resource in new_resources {
+                batch = self.with_resource(batch, &ids, &format!("Resources\\{}", id_of(resource)), group, resource);
+            }
+        }
+        if !batch.commands.is_empty() {
+            self.import(batch);
+        }
+    }
+
+    fn with_group(&mut self, batch: Batch, ids: &ObjectIds, key: &str, group: &Group) -> Batch {
+        let group_type = group.group_type.unwrap_or(crate::ORDINARY_GROUP);
+        let mut batch = batch
+            .set_value("Name", Value::sz(&group.name))
+            .set_value(common::group::GROUP_TYPE, Value::dword(group_type));
+        if let Some(owners) = &group.preferred_owners {
+            let owners = self.node_ids(&Subject::object(Kind::Group, &group.name), owners);
+            batch = batch.set_value("PreferredOwners", Value::multi_sz(owners));
+        }
+        batch = self.with_properties(batch, ids, Kind::Group, &group.properties);
+        self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &group.parameters)
+    }
+
+    fn with_resource(&mut self, batch: Batch, ids: &ObjectIds, key: &str, group: &Group, resource: &Resource) -> Batch {
+        let subject = Subject::object(Kind::Resource, &resource.name);
+        let mut batch = batch.create_key(key).set_value("Name", Value::sz(&resource.name));
+        batch = batch.set_value("Type", Value::sz(&resource.type_name));
+        if let Some(owners) = &resource.possible_owners {
+            let owners = self.node_ids(&subject, owners);
+            if !owners.is_empty() && owners.len() < self.scratch.state.nodes.len() {
+                batch = batch.set_value("PossibleOwners", Value::multi_sz(owners));
+            }
+        }
+        if let Some(expression) = &resource.depends_on {
+            let find = |name: &str| {
+                let sibling = find_name(group.resources.iter(), name, |item| &item.name);
+                let id = sibling.map(|item| ids.resources[&fold(&item.name)]);
+                id.or_else(|| self.scratch.state.find_resource(name).map(|item| item.id)).ok_or_else(|| {
+                    let message = format!("It depends on '{name}', which does not exist.");
+                    Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, message)
+                })
+            };
+            match Expression::parse(expression, find) {
+                Ok(expression) => {
+                    let expression = self.replaced.iter().fold(expression, |remaining, id| remaining.without(*id));
+                    batch = batch.set_value("DependencyExpression", Value::sz(&expression.to_stored()));
+                }
+                Err(refusal) => {
+                    self.plan.problems.push(Problem { subject: subject.to_string(), reason: refusal.message })
+                }
+            }
+        }
+        batch = self.with_properties(batch, ids, Kind::Resource, &resource.properties);
+        batch = self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &resource.parameters);
+        for (path, settings) in &resource.keys {
+            let path = format!("{key}\\Parameters\\{path}");
+            batch = self.with_parameters(batch.create_key(&path), ids, &path, settings);
+        }
+        batch
+    }
+
+    /// Adds common properties, which were validated before.
+    fn with_properties(&self, mut batch: Batch, ids: &ObjectIds, kind: Kind, properties: &Settings) -> Batch {
+        let find = |kind: Kind, name: &str| ids.find(&self.scratch.state, kind, name);
+        for (name, setting) in properties {
+            if let Some((name, Ok(value))) = common_value(&self.scratch.state, kind, name, setting, &find) {
+                batch = batch.set_value(name, value);
+            }
+        }
+        batch
+    }
+
+    fn with_parameters(&mut self, mut batch: Batch, ids: &ObjectIds, key: &str, parameters: &Settings) -> Batch {
+        if parameters.is_empty() {
+            return batch;
+        }
+        batch = batch.create_key(key);
+        for (name, setting) in parameters {
+            match resolve_value(setting, None, &|kind, name| ids.find(&self.scratch.state, kind, name)) {
+                Ok(value) => batch = batch.set_value(name, value),
+                Err(error) => {
+                    self.plan
+                        .problems
+                        .push(Problem { subject: format!("'{name}' in '{key}'"), reason: error.to_string() });
+                }
+            }
+        }
+        batch
+    }
+
+    fn import(&mut self, batch: Batch) {
+        const SUBJECT: &str = "the objects to create";
+        let imported = match self.scratch.state.dry_run_import(&batch, false) {
+            Ok(imported) => imported,
+            Err(refusal) => {
+                self.plan.problems.push(Problem { subject: SUBJECT.to_owned(), reason: refusal.message });
+                return;
+            }
+        };
+        for row in imported.rows {
+            let detail = Some(row.detail.clone()).filter(|detail| !detail.is_empty()).into_iter().collect();
+            let subject = Subject::Item(row.item);
+            match row.outcome {
+                ImportOutcome::Created => self.record_difference(DiffAction::Create, &subject, detail),
+                ImportOutcome::Changed => self.record_difference(DiffAction::Change, &subject, detail),
+                ImportOutcome::LeftOut => {
+                    self.plan.problems.push(Problem { subject: subject.to_string(), reason: row.detail })
+                }
+            }
+        }
+        self.try_operation(SUBJECT, Operation::Import { text: batch, exact: false });
+    }
+
+    /// Creates missing group sets and affinity rules. Their groups are added later, by `change_sets`.
+    pub(super) fn create_sets(&mut self) {
+        for set in &self.document.group_sets {
+            if find_object(&self.scratch.state, Kind::GroupSet, &set.name).is_none() {
+                let id = derive_id(Kind::GroupSet, &set.name, self.scratch.state.applied);
+                self.create_set(Object::GroupSet(id), &set.name, Vec::new(), Vec::new());
+            }
+        }
+        for rule in &self.document.affinity_rules {
+            if find_object(&self.scratch.state, Kind::AffinityRule, &rule.name).is_none() {
+                let rule_type = RULE_TYPES.iter().find(|(type_name, _)| same(type_name, &rule.rule_type));
+                let settings = rule_type.map(|(_, number)| ("RuleType".to_owned(), *number)).into_iter().collect();
+                self.create_set(
+                    Object::AffinityRule(rule.name.clone()),
+                    &rule.name,
+                    settings,
+                    vec![rule.rule_type.clone()],
+                );
+            }
+        }
+    }
+
+    fn create_set(&mut self, set: Object, name: &str, settings: Vec<(String, u32)>, details: Vec<String>) {
+        let subject = Subject::object(set.kind(), name);
+        if self.try_operation(&subject, Operation::CreateSet { set, name: name.to_owned(), settings }) {
+            self.record_difference(DiffAction::Create, &subject, details);
+        }
+    }
+
+    /// Resolves node names to ids; unknown nodes are recorded as skipped.
+    pub(super) fn node_ids(&mut self, subject: &Subject, names: &[String]) -> Vec<String> {
+        let mut ids = Vec::new();
+        for name in names {
+            match self.scratch.state.find_node(name) {
+                Some(node) => ids.push(node.id.to_string()),
+                None => self.skip(subject, format!("its owner '{name}' is not in this cluster")),
+            }
+        }
+        ids
+    }
+}
+
+/// Converts a common property to its canonical name and registry value. The value is an error if it names an unknown
+/// node.
+pub(super) fn common_value(
+    state: &ClusterState,
+    kind: Kind,
+    name: &str,
+    setting: &Setting,
+    find: &dyn Fn(Kind, &str) -> Option<String>,
+) -> Option<(&'static str, Result<Value, SettingError>)> {
+    let definition = properties::find(kind, name)?;
+    let value = match setting {
+        Setting::Text(node) if NODE_ID_PROPERTIES.contains(&definition.name) => {
+            let found = state.find_node(node).map(|node| Value::dword(node.id.0));
+            found.ok_or_else(|| SettingError::UnknownNode { node: node.clone() })
+        }
+        setting => resolve_value(setting, Some(definition.kind), find),
+    };
+    Some((definition.name, value))
+}
+
+/// The value of a setting, with ids in place of references.
+pub(super) fn resolve_value(
+    setting: &Setting,
+    kind: Option<ValueType>,
+    find: &dyn Fn(Kind, &str) -> Option<String>,
+) -> Result<Value, SettingError> {
+    let mut setting = setting.clone();
+    for text in setting.strings_mut() {
+        *text = resolve(text, find);
+    }
+    setting.to_value(kind)
+}

@@ -1,0 +1,183 @@
+//! Document validation that does not depend on the target cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use clusreg::VecMap;
+use wolfden_api::names::{find, fold, same};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Refusal};
+use wolfden_engine::quorum::Model;
+use wolfden_engine::state::RULE_TYPES;
+use wolfden_engine::state::model::dependency::{self, Expression};
+use wolfden_engine::state::{Subnet, check_name, kind_label_and_code, properties};
+
+use crate::document::{Document, Group, Resource};
+use crate::setting::{Setting, Settings};
+use crate::{NODE_ID_PROPERTIES, derive_id};
+
+/// A part of a document that is invalid or cannot be applied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Problem {
+    /// The part concerned, e.g. `resource 'Web IP'`.
+    pub subject: String,
+    /// What is wrong, and what would be right.
+    pub reason: String,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.subject, self.reason)
+    }
+}
+
+/// Collects the problems of a document.
+#[derive(Default)]
+struct Validator {
+    problems: Vec<Problem>,
+}
+
+impl Document {
+    /// All problems of the document, in document order. If there are none, the document can be applied as far as the
+    /// cluster allows.
+    #[must_use]
+    pub fn problems(&self) -> Vec<Problem> {
+        let mut validator = Validator::default();
+        validator.check_properties(Kind::Cluster, "the cluster", &self.cluster.properties);
+        validator.check_names(Kind::Node, self.nodes.iter().map(|item| (item.name.as_str(), &item.properties)));
+        validator.check_names(Kind::Network, self.networks.iter().map(|item| (item.name.as_str(), &item.properties)));
+        validator.check_names(
+            Kind::ResourceType,
+            self.resource_types.iter().map(|item| (item.name.as_str(), &item.properties)),
+        );
+        validator
+            .check_names(Kind::GroupSet, self.group_sets.iter().map(|item| (item.name.as_str(), &item.properties)));
+        let no_properties = Settings::new();
+        validator.check_names(
+            Kind::AffinityRule,
+            self.affinity_rules.iter().map(|item| (item.name.as_str(), &no_properties)),
+        );
+        validator.check_names(Kind::Group, self.groups.iter().map(|item| (item.name.as_str(), &item.properties)));
+        validator.check_names(Kind::Resource, self.resources().map(|(_, item)| (item.name.as_str(), &item.properties)));
+        for network in &self.networks {
+            if let Some(Err(error)) = network.subnet.as_deref().map(str::parse::<Subnet>) {
+                validator.add(Kind::Network, &network.name, format!("its subnet is invalid; {error}"));
+            }
+        }
+        for rule in &self.affinity_rules {
+            if !RULE_TYPES.iter().any(|(type_name, _)| same(type_name, &rule.rule_type)) {
+                let valid_types = RULE_TYPES.map(|(type_name, _)| type_name).join(", ");
+                validator.add(
+                    Kind::AffinityRule,
+                    &rule.name,
+                    format!("'{}' is not a rule type; use one of {valid_types}", rule.rule_type),
+                );
+            }
+        }
+        if let Some(quorum) = &self.quorum {
+            let reason = match quorum.model.parse::<Model>() {
+                Err(error) => Some(error.to_string()),
+                Ok(model) if model.witness().is_some() != quorum.witness.is_some() => Some(format!(
+                    "{model} {}",
+                    if quorum.witness.is_some() { "has no witness" } else { "needs a witness" }
+                )),
+                Ok(_) => None,
+            };
+            validator.problems.extend(reason.map(|reason| Problem { subject: "quorum".to_owned(), reason }));
+        }
+        for group in &self.groups {
+            validator.check_dependencies(group);
+            for resource in &group.resources {
+                for (_, reason) in malformed_addresses(resource) {
+                    validator.add(Kind::Resource, &resource.name, reason);
+                }
+            }
+        }
+        validator.problems
+    }
+}
+
+/// The private properties of an IP Address that should be IPv4 addresses and are not, each with the reason.
+///
+/// The built-in types refuse more, but an export of Windows may have `0.0.0.0`, or a name that they cannot use.
+pub(crate) fn malformed_addresses(resource: &Resource) -> Vec<(String, String)> {
+    let malformed = |(name, setting): (&String, &Setting)| {
+        let Setting::Text(text) = setting else { return None };
+        let reason = wolfden_api::built_in_values::check(&resource.type_name, name, text).err()?;
+        text.parse::<std::net::Ipv4Addr>().is_err().then(|| (name.clone(), reason))
+    };
+    resource.parameters.iter().filter(|_| same(&resource.type_name, "IP Address")).filter_map(malformed).collect()
+}
+
+impl Validator {
+    fn add(&mut self, kind: Kind, name: &str, reason: String) {
+        self.problems.push(Problem { subject: format!("{} '{name}'", kind_label_and_code(kind).0), reason });
+    }
+
+    fn check_names<'a>(&mut self, kind: Kind, objects: impl Iterator<Item = (&'a str, &'a Settings)>) {
+        let mut seen = BTreeMap::new();
+        for (name, properties) in objects {
+            if let Err(refusal) = check_name(kind_label_and_code(kind).0, name) {
+                self.add(kind, name, refusal.message);
+            }
+            if let Some(other) = seen.insert(fold(name), name) {
+                self.add(kind, name, format!("the document already has '{other}'; names are case-insensitive"));
+            }
+            self.check_properties(kind, &format!("{} '{name}'", kind_label_and_code(kind).0), properties);
+        }
+    }
+
+    fn check_properties(&mut self, kind: Kind, subject: &str, properties: &Settings) {
+        let mut seen = BTreeSet::new();
+        for (name, setting) in properties {
+            let mut report = |reason: String| self.problems.push(Problem { subject: subject.to_owned(), reason });
+            if !seen.insert(fold(name)) {
+                report(format!("'{name}' is listed twice"));
+            }
+            let definition = match properties::check(kind, name, None) {
+                Ok(definition) => definition,
+                Err(refusal) => {
+                    report(refusal.message);
+                    continue;
+                }
+            };
+            if NODE_ID_PROPERTIES.contains(&definition.name) {
+                continue;
+            }
+            match setting.to_value(Some(definition.kind)).map(|value| properties::check(kind, name, Some(&value))) {
+                Err(error) => report(format!("'{name}': {error}")),
+                Ok(Err(refusal)) => report(refusal.message),
+                Ok(Ok(_)) => {}
+            }
+        }
+    }
+
+    /// Checks that the dependency expressions of a group's resources parse and have no cycle.
+    fn check_dependencies(&mut self, group: &Group) {
+        let mut graph: VecMap<Guid, Expression> = VecMap::new();
+        for (index, resource) in (0_u128..).zip(&group.resources) {
+            let Some(text) = &resource.depends_on else { continue };
+            let expression = match parse_expression(group, text) {
+                Ok(expression) => expression,
+                Err(refusal) => {
+                    self.add(Kind::Resource, &resource.name, refusal.message);
+                    continue;
+                }
+            };
+            match dependency::check_dependency_graph(Guid(index), &expression, &graph) {
+                Ok(()) => drop(graph.insert(Guid(index), expression)),
+                Err(refusal) => self.add(Kind::Resource, &resource.name, refusal.message),
+            }
+        }
+    }
+}
+
+/// Parses a dependency expression, with each resource's index in the group as its id. A name that the group lacks may
+/// exist in the cluster, and gets a derived id.
+pub(crate) fn parse_expression(group: &Group, text: &str) -> Result<Expression, Refusal> {
+    Expression::parse(text, |name| {
+        let numbered = (0_u128..).zip(&group.resources);
+        let found = find(numbered, name, |(_, resource)| &resource.name);
+        Ok(found.map_or_else(|| derive_id(Kind::Resource, name, 0), |(index, _)| Guid(index)))
+    })
+}

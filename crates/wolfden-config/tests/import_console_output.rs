@@ -1,0 +1,115 @@
+//! What cmdlets print, in the layouts of Microsoft's pages on Get-Cluster, Get-ClusterGroup, Get-ClusterResource,
+//! Get-ClusterParameter, Get-ClusterOwnerNode and Get-ClusterQuorum, with invented names.
+
+use wolfden_config::{Setting, Settings, build_cluster};
+
+use crate::import_log_history::import;
+
+pub(crate) const SESSION: &str = r"PS C:\> Get-Cluster | Format-List -Property *
+
+Domain                         : brook.example
+Name                           : BROOK
+SameSubnetDelay                : 1500
+Description                    :
+SharedVolumeSecurityDescriptor : {1, 0, 4, 128...}
+EnableSharedVolumes            : Enabled
+
+PS C:\> Get-ClusterNode
+
+Name           ID    State
+----           --    -----
+trout           1       Up
+perch           2   Paused
+
+PS C:\> Get-ClusterGroup | fl *
+
+IsCoreGroup            : False
+OwnerNode              :  trout
+GroupType              : FileServer
+Name                   :  Ledger
+Description            : The files of the accounts department, kept
+                         for ten years: do not move
+Priority               : High
+FailoverPeriod         : 3
+AntiAffinityClassNames : {heavy ledger, audited}
+IsCoreGroup            : True
+Name                   : Cluster Group
+
+PS C:\> Get-ClusterResource
+
+Name                State               Group               ResourceType
+----                -----               -----               ------------
+Ledger Disk         Online              Ledger              Physical Disk
+Ledger IP           Online              Ledger              IP Address
+Ledger IP Addres... Online              Ledger              IPv6 Address
+Quorum Ledger       Online              Cluster Group       Physical Disk
+
+PS C:\> Get-ClusterResource 'Ledger Disk' | Format-List Name, Se*
+
+Name            : Ledger Disk
+SeparateMonitor : True
+
+PS C:\> Get-ClusterResource 'Ledger IP' | Get-ClusterParameter
+
+Object    Name       Value     Type
+------    ----       -----     ----
+Ledger IP Address    10.4.0.9  String
+Ledger IP ProbePort  59999     UInt32
+Ledger IP DhcpServer           String
+
+PS C:\> Get-ClusterGroup Ledger | Get-ClusterOwnerNode | fl
+
+ClusterObject : Ledger
+OwnerNodes    : {perch, trout}
+
+PS C:\> Get-ClusterQuorum
+
+Cluster          QuorumResource                  QuorumType
+-------          --------------                  ----------
+BROOK            Quorum Ledger          NodeAndDiskMajority
+";
+
+fn settings<const COUNT: usize>(values: [(&str, Setting); COUNT]) -> Settings {
+    values.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+#[test]
+fn a_pasted_session_is_read() {
+    for text in [SESSION.to_owned(), SESSION.replace('\n', "  \r\n")] {
+        let imported = import(&[&text], false);
+        let document = &imported.document;
+        assert_eq!(document.cluster.name.as_deref(), Some("BROOK"));
+        assert_eq!(document.cluster.properties.get("SameSubnetDelay"), Some(&Setting::Number(1500)));
+        assert_eq!(document.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(), ["perch", "trout"]);
+        assert_eq!(document.quorum.as_ref().and_then(|quorum| quorum.witness.as_deref()), Some("Quorum Ledger"));
+        let [core, group] = document.groups.as_slice() else { panic!("{:?}", document.groups) };
+        assert_eq!((core.group_type, group.group_type), (Some(1), Some(100)));
+        assert_eq!(group.preferred_owners, Some(vec!["perch".to_owned(), "trout".to_owned()]));
+        let description = "The files of the accounts department, kept for ten years: do not move";
+        let properties = settings([
+            ("AntiAffinityClassNames", Setting::List(vec!["heavy ledger".to_owned(), "audited".to_owned()])),
+            ("Description", Setting::Text(description.to_owned())),
+            ("FailoverPeriod", Setting::Number(3)),
+            ("Priority", Setting::Number(3000)),
+        ]);
+        assert_eq!(group.properties, properties);
+        let [disk, address] = group.resources.as_slice() else { panic!("{:?}", group.resources) };
+        assert_eq!(disk.properties, settings([("SeparateMonitor", Setting::Number(1))]));
+        let parameters = [("Address", Setting::Text("10.4.0.9".to_owned())), ("ProbePort", Setting::Number(59999))];
+        assert_eq!(address.parameters, settings(parameters));
+        let findings = imported.findings.to_string();
+        assert!(
+            findings.contains("values of Name, SharedVolumeSecurityDescriptor: the console truncated"),
+            "{findings}"
+        );
+        build_cluster(document).expect("a cluster");
+    }
+}
+
+#[test]
+fn selected_members_are_enough_without_the_command() {
+    let text = "SameSubnetDelay     : 2000\nSameSubnetThreshold : 7\n\nName      : Files\nOwnerNode : alpha\nState     : Online\n";
+    let document = import(&[text], false).document;
+    assert_eq!(document.cluster.properties.get("SameSubnetThreshold"), Some(&Setting::Number(7)));
+    assert_eq!([&document.groups[0].name, &document.nodes[0].name], ["Files", "alpha"]);
+}

@@ -1,0 +1,104 @@
+//! The initial configuration of an engine.
+
+use wolfden_api::NodeId;
+
+use crate::replica::{Sabotage, VoterId};
+use crate::{Lineage, SharedApplyCache};
+
+/// The identity and start-up options of an engine.
+#[derive(Clone, Debug, PartialEq)]
+pub struct EngineConfig {
+    pub node: NodeId,
+    /// Its store's voter id.
+    pub voter: VoterId,
+    /// Identifies this run of the service: different at each start, never 0.
+    pub incarnation: u64,
+    /// Where other nodes reach it.
+    pub address: String,
+    /// Its addresses, one per network, as in `127.1.0.1/16`. If empty, it has only the address above.
+    pub interfaces: Vec<String>,
+    /// The program version, for display.
+    pub version: String,
+    /// Seeds the election timeouts; the same on all nodes of a cluster.
+    pub seed: u64,
+    /// The lineage of its store.
+    pub lineage: Lineage,
+    /// This incarnation was started with force quorum: its store was made a cluster of its own, in a new lineage.
+    pub forced: bool,
+    /// This incarnation was started with prevent quorum: it neither votes nor leads until it has joined.
+    pub prevent_quorum: bool,
+    /// Rules deliberately disabled to test the simulator.
+    #[doc(hidden)]
+    pub sabotage: EngineSabotage,
+}
+
+/// How an engine applies committed entries.
+#[derive(Clone, Debug)]
+pub enum ApplyMode {
+    /// By itself, with an [`Effect::Updated`](crate::Effect::Updated) for each command. The service runs so.
+    Normal,
+    /// As `Normal`, and the state after each entry or snapshot is emitted as [`Effect::Applied`](crate::Effect::Applied).
+    Traced,
+    /// Reuses the result of another engine in this process that has applied the entry. Commands yield no updates.
+    Shared(SharedApplyCache),
+}
+
+/// Each switch disables one rule, to prove that the simulator detects the violation.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EngineSabotage {
+    /// Rules of the replica.
+    pub replica: Sabotage,
+    /// The leader does not wait for T2 before groups move.
+    pub no_fence_delay: bool,
+    /// A node ignores lease expiry.
+    pub ignore_lease: bool,
+    /// A node that got its lease back does not wait until its state is fresh.
+    pub trust_stale_state: bool,
+    /// Clients are answered when their command is proposed.
+    pub reply_before_commit: bool,
+    /// Timed-out requests are reported as having changed nothing.
+    pub unknown_is_refused: bool,
+    /// Reads return local state and report it as current.
+    pub skip_read_index: bool,
+    /// The witness confirms reads without checking its device.
+    pub witness_reads_unchecked: bool,
+    /// A new host ignores that the previous one could rely on the witness until the takeover.
+    pub forget_takeover: bool,
+    /// Cluster time is never corrected.
+    pub trust_every_clock: bool,
+    /// Rolled-back stores are trusted.
+    pub trust_rolled_back_stores: bool,
+    /// A follower measures a granted lease by its own settings alone.
+    pub grant_without_length: bool,
+    /// A leader takes and grants leases once its first entry is committed, applied or not.
+    pub lease_before_apply: bool,
+    /// A node without a vote never campaigns, even if no voter has its entries.
+    pub no_learner_campaign: bool,
+    /// Entries are sent to a file share witness before they are durable on the leader.
+    pub share_runs_ahead: bool,
+    /// A node's arbitration backoff continues when quorum returns, and when quorum comes to depend on the witness.
+    pub keep_backoff: bool,
+    /// G1: the grant of any one voter extends grace.
+    pub grace_without_majority: bool,
+    /// G2: the leader fences without regard to grace requests on the quorum device.
+    pub ignore_device_grants: bool,
+    /// G2: the leader fences without regard to the grace that nodes have granted.
+    pub ignore_node_grants: bool,
+    /// G2: the leader fences by reports that were made before grace would have ended.
+    pub trust_old_reports: bool,
+    /// G3: votes change although a node that may run something has missed the last change.
+    pub votes_run_ahead: bool,
+    /// A shortened timeout counts although a node that may run something has missed the change.
+    pub forget_timeouts_early: bool,
+    /// Nodes are pruned before the connectivity graph has settled.
+    pub prune_at_once: bool,
+    /// A pruned node reports that it runs nothing before its resources have terminated.
+    pub self_fence_while_running: bool,
+    /// After the entry at this index, node 2 has a different cluster time, until the next entry overwrites it.
+    pub diverge_at: Option<u64>,
+    /// After the entry at this index, the typed configuration of every node differs from the registry.
+    pub stale_cache_at: Option<u64>,
+    /// A node keeps its shared volumes when its lease and its grace have ended.
+    pub volumes_ignore_lease: bool,
+}

@@ -1,0 +1,222 @@
+//! How the leader adjusts votes to the rules of [`quorum`](crate::quorum), one voter at a time.
+//!
+//! The set of voters of the log *is* the set of votes in force. Each step the leader works out the target from the
+//! configured votes, the membership and the witness, and proposes one change: a newcomer becomes a learner, a learner
+//! that has caught up gets its vote, a vote is revoked, a store that is gone is removed. While quorum is forced, only
+//! the node that forced it votes.
+//!
+//! A vote moves only when a majority of the voters after the change has just responded. The membership is not enough for
+//! that: a node that crashed counts as up for a whole detection time.
+
+use clusreg::VecSet;
+use wolfden_api::NodeId;
+
+use crate::membership::Membership;
+use crate::membership::lease::{Contact, WitnessHealth};
+use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance};
+use crate::replica::{VoterChange, VoterId, Voters};
+use crate::state::{ClusterState, Node, NodeState};
+
+/// Everything that the desired voter set depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct VoterInputs {
+    /// The leader replica's applied index, the state's applied index, and the leader.
+    state: (u64, u64, VoterId),
+    is_hosted: bool,
+    health: WitnessHealth,
+}
+
+/// The leader's progress towards the desired voter set.
+#[derive(Debug, Default)]
+pub(super) struct VoterChanges {
+    /// The inputs for which the voter set last needed no change.
+    settled_inputs: Option<VoterInputs>,
+    /// The change of a vote that is due, and the last log index applied when it became so.
+    vote_change: Option<(VoterChange, u64)>,
+}
+
+impl VoterChanges {
+    /// The next voter change, if one is needed and may be proposed now.
+    pub(super) fn due_change(
+        &mut self,
+        contact: Contact<'_>,
+        membership: &Membership,
+        health: WitnessHealth,
+    ) -> Option<VoterChange> {
+        let Contact { cx, replicas, .. } = contact;
+        let leading = replicas.leading()?;
+        let (current, leader) = (leading.voters(), leading.id());
+        // This runs at every step and nearly always finds nothing to change, so that result is cached.
+        let state = (leading.applied(), cx.state().applied, leader);
+        let inputs = VoterInputs { state, is_hosted: contact.witness_host().is_some(), health };
+        if self.settled_inputs == Some(inputs) {
+            return None;
+        }
+        let change = next_voter_change(cx.state(), current, inputs);
+        let moves_a_vote = |change: VoterChange| {
+            matches!(change, VoterChange::Promote(_)) || current.voters.contains(&change.subject())
+        };
+        let moving = change.filter(|change| moves_a_vote(*change));
+        let since = self.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
+        self.vote_change = moving.map(|change| (change, since.unwrap_or(state.0)));
+        let must_wait = moving.is_some()
+            && (is_cluster_stopping(cx.state())
+                || !self.has_majority_after_vote_change(contact)
+                || !membership.grace().is_vote_change_applied(contact, membership.positions())
+                || membership.connectivity().is_link_suspected(cx)
+                || membership.connectivity().is_pruned(cx.node()));
+        self.settled_inputs = change.is_none().then_some(inputs);
+        change.filter(|_| !must_wait)
+    }
+
+    /// Has a majority of the voters after the wanted change stored the log as it was when that became due, and responded
+    /// within half a detection time?
+    fn has_majority_after_vote_change(&self, contact: Contact<'_>) -> bool {
+        let Contact { cx, replicas, .. } = contact;
+        let Some(((change, since), leading)) = self.vote_change.zip(replicas.leading()) else {
+            return false;
+        };
+        let Ok(Voters { voters, .. }) = change.apply_to(leading.voters()) else { return false };
+        let has_responded = |voter: &&VoterId| {
+            leading.matched(**voter).is_some_and(|matched| matched >= since)
+                && contact.voter_acked(**voter).is_some_and(|at| cx.now().since(at).0 < cx.detection_time().0 / 2)
+        };
+        voters.iter().filter(has_responded).count() > voters.len() / 2
+    }
+}
+
+/// A cluster that stops keeps its votes: any majority of them can start it again. A node that joins still gets the log.
+fn is_cluster_stopping(state: &ClusterState) -> bool {
+    let is_staying = |node: &Node| node.state == NodeState::Up && !node.leaving;
+    state.shutdown.stopping || !state.nodes.values().any(is_staying)
+}
+
+fn next_voter_change(state: &ClusterState, current: &Voters, inputs: VoterInputs) -> Option<VoterChange> {
+    let witness = state.quorum.witness.as_ref();
+    let is_hosted = inputs.is_hosted;
+    let is_assigned =
+        |id: &VoterId| state.nodes.values().any(|n| n.voter == *id) || witness.is_some_and(|w| w.voter == *id);
+    // Stores that belong to no node or witness: a learner is removed at once, a voter as an ordinary step below.
+    if let Some(orphan) = current.learners.iter().find(|v| !is_assigned(v)) {
+        return Some(VoterChange::Remove(*orphan));
+    }
+    // Add as a learner the store of a node that is not down, or of a hosted witness.
+    let needs_adding = |n: &&Node| n.state != NodeState::Down && !current.contains(n.voter);
+    if let Some(node) = state.nodes.values().find(needs_adding) {
+        return Some(VoterChange::AddLearner(node.voter));
+    }
+    if let Some(witness) = witness.filter(|w| is_hosted && !w.is_leaving && !current.contains(w.voter)) {
+        return Some(VoterChange::AddLearner(witness.voter));
+    }
+    let has_vote = witness.is_some_and(|w| current.voters.contains(&w.voter));
+    let healthy = match inputs.health {
+        WitnessHealth::Healthy if is_hosted => true,
+        // Keep the witness's vote as it is.
+        WitnessHealth::Healthy | WitnessHealth::Unknown => has_vote,
+        WitnessHealth::Lost => false,
+    };
+    let up = state.present_nodes();
+    let orphans: Vec<VoterId> = current.voters.iter().filter(|v| !is_assigned(v)).copied().collect();
+    let current_votes = votes_of(state, current);
+    let wanted = target_votes(state, &current_votes, &up, healthy);
+    // A node that is stopping still takes part in the change.
+    let is_stopping = |node: &&Node| node.state == NodeState::Up && node.leaving;
+    let mut running = up.clone();
+    running.extend(state.nodes.values().filter(is_stopping).map(|node| node.id));
+    let change = match next_change(&current_votes, &wanted, &running, healthy) {
+        // Among running nodes, one that is stopping loses its vote first.
+        Some(Change::Take(Voter::Node(id))) if up.contains(&id) => next_change(&current_votes, &wanted, &up, healthy),
+        change => change,
+    };
+    // An orphaned voter is absent, or soon will be, so remove it first, unless it is the only voter.
+    if let Some(orphan) = orphans.first().filter(|_| current.voters.len() > 1) {
+        return Some(VoterChange::Remove(*orphan));
+    }
+    match change? {
+        Change::Give(voter) => voter_id(state, voter).map(VoterChange::Promote),
+        Change::Take(voter) => voter_id(state, voter).map(VoterChange::Demote),
+    }
+}
+
+fn voter_id(state: &ClusterState, voter: Voter) -> Option<VoterId> {
+    match voter {
+        Voter::Node(id) => state.nodes.get(&id).map(|n| n.voter),
+        Voter::Witness(_) => state.quorum.witness.as_ref().map(|w| w.voter),
+    }
+}
+
+/// The votes that a voter set represents. Every voter has a vote in force, even if it is not configured to have one and
+/// must lose it.
+fn votes_of(state: &ClusterState, current: &Voters) -> Votes {
+    let mut votes = state.votes();
+    for (id, vote) in &mut votes.nodes {
+        let is_voter = state.nodes.get(id).is_some_and(|n| current.voters.contains(&n.voter));
+        *vote = NodeVote { weight: vote.weight || is_voter, dynamic: is_voter };
+    }
+    if let (Some(vote), Some(witness)) = (&mut votes.witness, &state.quorum.witness) {
+        vote.dynamic = current.voters.contains(&witness.voter);
+    }
+    votes
+}
+
+/// The votes that should be in force.
+fn target_votes(state: &ClusterState, current: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Votes {
+    let configured = state.votes();
+    let mut wanted = current.clone();
+    for (id, vote) in &mut wanted.nodes {
+        vote.weight = configured.nodes.get(id).is_some_and(|v| v.weight) && !state.is_being_evicted(*id);
+    }
+    if let Some(node) = state.quorum.forced_by {
+        for (id, vote) in &mut wanted.nodes {
+            *vote = NodeVote { weight: true, dynamic: *id == node };
+        }
+        if let Some(witness) = &mut wanted.witness {
+            witness.dynamic = false;
+        }
+        return wanted;
+    }
+    if state.quorum.witness.as_ref().is_some_and(|w| w.is_leaving) {
+        return node_only_votes(state, &wanted, up).unwrap_or_else(|| current.clone());
+    }
+    match state.quorum.model {
+        Model::DiskOnly => {
+            // The disk becomes the only voter once it has a copy of the log. Until then the votes stay unchanged.
+            let can_vote = healthy || current.witness_has_vote();
+            if can_vote {
+                for vote in wanted.nodes.values_mut() {
+                    vote.dynamic = false;
+                }
+                if let Some(witness) = &mut wanted.witness {
+                    witness.dynamic = true;
+                }
+                return wanted;
+            }
+            current.clone()
+        }
+        Model::NodeMajority | Model::NodeAndDiskMajority | Model::NodeAndFileShareMajority => {
+            let mut wanted = rebalance(&wanted, up, healthy);
+            // A witness that is not there cannot be given a vote, with dynamic quorum or without.
+            if let Some(witness) = &mut wanted.witness
+                && !healthy
+                && !current.witness_has_vote()
+            {
+                witness.dynamic = false;
+            }
+            wanted
+        }
+    }
+}
+
+/// The votes while a witness is being replaced or removed: those of the nodes alone. `None` if no node that is up could
+/// vote.
+fn node_only_votes(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> Option<Votes> {
+    let has_weight = |n: &Node| n.config.weight == 1 && !n.evicting;
+    let has_weights = state.nodes.values().any(has_weight);
+    let mut next = Votes { witness: None, ..votes.clone() };
+    for (id, vote) in &mut next.nodes {
+        vote.weight = !has_weights || state.nodes.get(id).is_some_and(has_weight);
+    }
+    let mut next = rebalance(&next, up, false);
+    next.witness = votes.witness.map(|witness| WitnessVote { dynamic: false, ..witness });
+    (next.total() > 0).then_some(next)
+}

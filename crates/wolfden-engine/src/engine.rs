@@ -1,0 +1,837 @@
+//! One node as a pure state machine: events in, effects out.
+//!
+//! `step` dispatches the event, runs every component until no work is left, and returns the effects in order. All
+//! components are level-triggered: each step ends by comparing desired and actual state, so a lost message causes a
+//! delay, never a hang.
+//!
+//! The engine owns the components and decides in which order they run. Each keeps its fields to itself and is given what
+//! it needs: the [`Context`], other components by reference, and the [`Outbox`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use clusreg::VecSet;
+use wolfden_api::call::{MonitorKey, Status};
+use wolfden_api::{Guid, Level, Millis, NodeId, Time};
+
+use crate::config::{ApplyMode, EngineConfig};
+use crate::consensus::Consensus;
+use crate::consensus::clock::{TickOutcome, Ticker};
+use crate::consensus::prepared_entries::{ApplyJob, PreparedEntries};
+use crate::consensus::proposals::PendingRequests;
+use crate::consensus::reads::Reads;
+use crate::consensus::replicas::Replicas;
+use crate::consensus::snapshot::Snapshots;
+use crate::context::Context;
+use crate::event::{Effect, Event, PeerBody, PeerMessage};
+use crate::executor::monitor_loss::{ExitReason, MonitorLoss};
+use crate::executor::{Executor, RunPermit};
+use crate::membership::grace_period::{DeviceRecord, PollResult};
+use crate::membership::lease::Contact;
+use crate::membership::{Admission, Membership, hang_detection, local_node, terminate_grace};
+use crate::outbox::Outbox;
+use crate::replica::{Payload, ReplicaError, ReplicaOutput, StoredState, VoterId};
+use crate::state::{Applied, ClusterState, ResourceState, SharedVolume, Update, VolumeState};
+use crate::storage_path::StoragePath;
+use crate::witness::arbiter::{Arbiter, Environment};
+use crate::witness::hosted_voter::WitnessOutput;
+use crate::{Activity, ActivityChange, Component, MembershipPhase};
+
+/// Maximum number of rounds in one step; each round runs every component once.
+const MAX_ROUNDS: usize = 64;
+
+/// The engine of one node.
+pub struct Engine {
+    cx: Context,
+    consensus: Consensus,
+    ticker: Ticker,
+    requests: PendingRequests,
+    reads: Reads,
+    snapshots: Snapshots,
+    prepared: PreparedEntries,
+    membership: Membership,
+    arbiter: Arbiter,
+    executor: Executor,
+    storage_path: StoragePath,
+    out: Outbox,
+}
+
+impl Engine {
+    /// Starts a node's engine at `now` from its store. Nothing from an earlier incarnation may be running.
+    ///
+    /// # Errors
+    /// When the store is inconsistent.
+    pub fn new(config: EngineConfig, stored: StoredState, now: Time) -> Result<Engine, ReplicaError> {
+        Engine::with_apply_mode(ApplyMode::Normal, config, stored, now)
+    }
+
+    /// Like [`Engine::new`], for simulators.
+    ///
+    /// # Errors
+    /// When the store is inconsistent.
+    pub fn with_apply_mode(
+        apply_mode: ApplyMode,
+        config: EngineConfig,
+        stored: StoredState,
+        now: Time,
+    ) -> Result<Engine, ReplicaError> {
+        let membership = Membership::new(&config, &stored, now);
+        let mut engine = Engine {
+            consensus: Consensus::new(Replicas::start(&config, stored)?),
+            ticker: Ticker::new(now),
+            requests: PendingRequests::new(config.node, config.incarnation),
+            reads: Reads::default(),
+            snapshots: Snapshots::default(),
+            prepared: PreparedEntries::default(),
+            membership,
+            arbiter: Arbiter::default(),
+            executor: Executor::default(),
+            storage_path: StoragePath::default(),
+            out: Outbox::new(now),
+            cx: Context::new(config, apply_mode, now),
+        };
+        engine.drain_replica();
+        Ok(engine)
+    }
+
+    /// Handles one event and returns its effects, in order.
+    pub fn step(&mut self, now: Time, event: Event) -> Vec<Effect> {
+        let elapsed = self.cx.advance_to(now);
+        self.executor.begin_step();
+        if hang_detection::detect_hang(self.membership.contact(&self.cx, &self.consensus), elapsed, &mut self.out) {
+            self.stop();
+        }
+        self.ticker.replay_idle_ticks(&self.cx, self.consensus.replicas_mut().own_mut());
+        self.dispatch(event);
+        self.membership.refresh_earned_lease(&self.cx, &self.consensus);
+        self.run_timers();
+        // Each component may create work for the others, so repeat until a round produces nothing.
+        for _ in 0..MAX_ROUNDS {
+            if !self.run_round() {
+                break;
+            }
+        }
+        self.membership.send_heartbeats(&self.cx, &self.consensus, &self.arbiter, &self.executor, &mut self.out);
+        self.membership.copy_to_all_networks(&self.cx, &mut self.out);
+        let idle_ticks = self.replicas().own().idle_ticks();
+        self.ticker.sleep(if idle_ticks > 0 && self.is_idle() { idle_ticks } else { 0 });
+        self.out.take_effects()
+    }
+
+    /// The latest time at which [`Event::Tick`] is due.
+    #[must_use]
+    pub fn next_deadline(&self) -> Option<Time> {
+        let now = self.cx.now();
+        let mut next = self.ticker.next_deadline(&self.cx).min(self.out.next_heartbeat());
+        if !self.is_quorate(next)
+            && let Some(until) = self.lease().filter(|until| *until > now)
+        {
+            next = next.min(until);
+        }
+        let others = [
+            self.membership.local().is_in_grace().then(|| self.runs_until()).flatten().filter(|at| *at > now),
+            self.consensus.next_deadline(&self.cx, self.membership.peers()),
+            self.next_ownership_check(),
+            self.arbiter.next_deadline(),
+            self.executor.next_deadline(),
+        ];
+        Some(others.into_iter().flatten().fold(next, Time::min).max(now + Millis(1)))
+    }
+
+    /// The log entries that have not been applied or prepared yet, as a job for another thread; `None` if there are none.
+    ///
+    /// Pass the job's result to [`Engine::add_prepared`] before taking the next job, and before reporting
+    /// [`Event::Persisted`] for its entries. That shortens the step that commits them, and changes no effect.
+    pub fn next_apply_job(&mut self) -> Option<ApplyJob> {
+        if !self.has_state() {
+            return None;
+        }
+        self.prepared.next_job(self.cx.snapshot(), self.consensus.replicas().own())
+    }
+
+    /// Keeps the result of [`Engine::next_apply_job`] until its entries are committed.
+    pub fn add_prepared(&mut self, results: PreparedEntries) {
+        self.prepared.append(results);
+    }
+
+    /// Makes `node` the leader, if this node leads and `node` has a vote. Lets tests check that no result depends on
+    /// which node leads.
+    #[doc(hidden)]
+    pub fn transfer_leadership(&mut self, node: NodeId) -> bool {
+        let voter = self.state().nodes.get(&node).map(|node| node.voter);
+        voter
+            .zip(self.consensus.replicas_mut().leading_mut())
+            .is_some_and(|(voter, leading)| leading.transfer(voter).is_ok())
+    }
+
+    /// For a simulator that continues an incarnation of a copied cluster: counts the resources that the state shows as
+    /// online on this node as running, and returns them. `None` until the node may run them and has opened them.
+    pub fn adopt_online_resources(&mut self) -> Option<Vec<Guid>> {
+        if !self.membership.local().may_run() {
+            return None;
+        }
+        self.executor.adopt_online_resources(self.cx.state(), self.cx.node())
+    }
+}
+
+// ---- queries ----
+
+impl Engine {
+    /// This engine's configuration.
+    #[must_use]
+    pub fn config(&self) -> &EngineConfig {
+        self.cx.config()
+    }
+
+    /// This node's view of the cluster. Empty (no nodes) until the first state arrives.
+    #[must_use]
+    pub fn state(&self) -> &ClusterState {
+        self.cx.state()
+    }
+
+    /// A cheap, immutable copy of the state, for long reads.
+    #[must_use]
+    pub fn snapshot(&self) -> Arc<ClusterState> {
+        self.cx.snapshot()
+    }
+
+    /// Is there a state yet?
+    #[must_use]
+    pub fn has_state(&self) -> bool {
+        self.cx.has_state()
+    }
+
+    /// This node's current wall-clock time.
+    #[must_use]
+    pub fn clock(&self) -> Time {
+        self.cx.clock()
+    }
+
+    /// Cluster time now, as this node knows it. A leader stamps entries with it.
+    #[must_use]
+    pub fn cluster_time(&self) -> Time {
+        self.consensus.cluster_time(&self.cx, self.membership.peers())
+    }
+
+    /// The leader known to this node.
+    #[must_use]
+    pub fn leader(&self) -> Option<NodeId> {
+        self.contact().leader()
+    }
+
+    /// Does this node lead?
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        self.consensus.is_leader()
+    }
+
+    /// The replica's term.
+    #[must_use]
+    pub fn term(&self) -> u64 {
+        self.replicas().term()
+    }
+
+    /// The voters and learners, as this node's own replica has applied them.
+    #[must_use]
+    pub fn voters(&self) -> crate::replica::Voters {
+        self.replicas().own().voters().clone()
+    }
+
+    /// When this node's lease expires. `None`: it never had one.
+    #[must_use]
+    pub fn lease(&self) -> Option<Time> {
+        self.contact().lease()
+    }
+
+    /// Whether this node is in contact with a majority. If not, its state may be stale, and it starts nothing.
+    #[must_use]
+    pub fn is_quorate(&self, now: Time) -> bool {
+        self.contact().is_quorate_at(now)
+    }
+
+    /// Until when resources may keep running here, by lease or by grace. `None`: there never was a lease.
+    #[must_use]
+    pub fn runs_until(&self) -> Option<Time> {
+        self.membership.grace().runs_until(self.contact())
+    }
+
+    /// Does this node keep its resources running without quorum, for example while it arbitrates for the witness?
+    #[must_use]
+    pub fn is_in_grace(&self, now: Time) -> bool {
+        self.membership.local().keeps_running()
+            && !self.is_quorate(now)
+            && self.runs_until().is_some_and(|until| now < until)
+    }
+
+    /// How this node stood with the cluster at its last step.
+    #[must_use]
+    pub fn membership_phase(&self) -> MembershipPhase {
+        self.membership.local().phase(&self.cx)
+    }
+
+    /// Whether its service has been asked to stop.
+    #[must_use]
+    pub fn is_leaving(&self) -> bool {
+        self.membership.local().is_leaving()
+    }
+
+    /// What the resources that are not stopped on this node do.
+    pub fn activities(&self) -> impl Iterator<Item = (Guid, Activity)> + '_ {
+        self.executor.activities()
+    }
+
+    /// Whether this node has no connected cable through which clients could reach it.
+    #[must_use]
+    pub fn is_cut_off_from_clients(&self) -> bool {
+        let pulled = self.membership.disconnected_networks();
+        !pulled.is_empty()
+            && self.state().is_cut_off_from_clients(self.config().node, |network| pulled.contains(&network))
+    }
+
+    /// How the last step has changed [`Engine::activities`], in order.
+    #[must_use]
+    pub fn activity_changes(&self) -> &[ActivityChange] {
+        self.executor.changes()
+    }
+
+    /// The shared volumes that this node may use. It has none without a lease or grace, even if a role runs on in isolation.
+    pub fn accessible_volumes(&self, now: Time) -> impl Iterator<Item = SharedVolume<'_>> {
+        let has_right = (self.membership.local().may_use_volumes()
+            && self.runs_until().is_some_and(|until| now < until))
+            || self.config().sabotage.volumes_ignore_lease;
+        let state = self.state();
+        state
+            .shared_volumes()
+            .filter(move |volume| has_right && state.volume_state(*volume, self.cx.node()) != VolumeState::Unavailable)
+    }
+
+    /// When a monitor's lease expires.
+    #[must_use]
+    pub fn monitor_lease(&self, monitor: MonitorKey) -> Option<Time> {
+        self.membership.local().monitor_lease(&self.cx, monitor, self.runs_until())
+    }
+
+    /// When the node's watchdog must kill a monitor and everything that it has started: half the fence margin after the
+    /// monitor's right to run resources ends. It is in the past if this node never had that right.
+    #[must_use]
+    pub fn fence_deadline(&self, monitor: MonitorKey) -> Time {
+        // A new lease does not postpone the deadline until the resources of the old one have stopped.
+        let right_ends_at = self.membership.local().lapsed_at().or_else(|| self.runs_until());
+        right_ends_at
+            .map_or(Time(0), |at| at + self.isolation_period(monitor) + terminate_grace(self.cx.grace_timeout()))
+    }
+
+    /// The monitors that may still run a resource although this node has lost its lease and its grace.
+    #[must_use]
+    pub fn monitors_running_without_lease(&self) -> VecSet<MonitorKey> {
+        if self.membership.local().keeps_running() { VecSet::new() } else { self.executor.active_monitors() }
+    }
+
+    /// For how long a monitor's resource may run on an isolated node; 0 for most. Such a resource has its own monitor, which
+    /// also outlives a service that crashes.
+    #[must_use]
+    pub fn isolation_period(&self, monitor: MonitorKey) -> Millis {
+        local_node::isolation_period(&self.cx, monitor)
+    }
+
+    /// When a node was last heard.
+    #[must_use]
+    pub fn last_heard(&self, node: NodeId) -> Option<Time> {
+        if node == self.cx.node() { Some(self.cx.now()) } else { self.membership.peers().last_heard(node) }
+    }
+
+    /// The nodes that this one is in contact with, itself included.
+    #[must_use]
+    pub fn reachable(&self) -> VecSet<NodeId> {
+        self.contact().reachable()
+    }
+
+    /// Where the witness votes, as far as this node knows: the node and the epoch.
+    #[must_use]
+    pub fn witness_host(&self) -> Option<(NodeId, u64)> {
+        self.contact().witness_host()
+    }
+
+    /// What the nodes have seen of the quorum device; `None` if the driver does not look.
+    #[must_use]
+    pub fn reach_reports(&self) -> Option<&crate::ReachReports> {
+        self.cx.reach_reports.as_ref()
+    }
+
+    fn contact(&self) -> Contact<'_> {
+        self.membership.contact(&self.cx, &self.consensus)
+    }
+
+    fn replicas(&self) -> &Replicas {
+        self.consensus.replicas()
+    }
+
+    fn next_ownership_check(&self) -> Option<Time> {
+        self.replicas().witness().map(|hosted| hosted.next_check(&self.cx, &self.reads))
+    }
+
+    /// Whether this node runs normally and its resources need no call.
+    fn is_steady(&self) -> bool {
+        let local = self.membership.local();
+        self.executor.is_settled() && local.may_run() && !local.is_leaving()
+    }
+
+    /// Whether nothing is in progress that needs ticks, so that the engine may sleep until its next deadline.
+    fn is_idle(&self) -> bool {
+        self.is_steady()
+            && self.requests.is_empty()
+            && self.reads.is_idle()
+            && self.arbiter.is_settled()
+            && !self.membership.lineage().is_rejoining()
+    }
+}
+
+// ---- the event ----
+
+impl Engine {
+    fn dispatch(&mut self, event: Event) {
+        match event {
+            Event::Tick => {}
+            Event::UtcOffset { minutes } => self.membership.set_utc_offset(minutes),
+            Event::Clock { wall_time } => self.cx.set_clock(wall_time),
+            Event::Client { ticket, command } => {
+                let is_cut_off = self.membership.lineage().is_rejoining() || self.contact().is_leaderless();
+                self.requests.add_for_client(&self.cx, ticket, command, is_cut_off, &mut self.out);
+            }
+            Event::Read { ticket } => self.reads.on_read_request(&self.cx, ticket, &mut self.out),
+            Event::Peer { from, message } => self.on_peer_message(from, message),
+            Event::Persisted { n } => self.consensus.replicas_mut().own_mut().persisted(n),
+            Event::SnapshotSerialized { index, data } => {
+                self.snapshots.on_serialized(&self.cx, self.consensus.replicas_mut(), index, data, &mut self.out);
+            }
+            Event::Resource { resource, generation, status } => self.on_resource_status(resource, generation, status),
+            Event::MonitorLost { monitor, culprit, text } => {
+                let reason = ExitReason::Failed { culprit, has_crashed: false, text };
+                self.on_monitor_lost(&MonitorLoss { monitor, only: None, reason });
+            }
+            Event::MonitorPartLost { monitor, resources, culprit, has_crashed, text } => {
+                let reason = ExitReason::Failed { culprit, has_crashed, text };
+                self.on_monitor_lost(&MonitorLoss { monitor, only: Some(resources), reason });
+            }
+            Event::MonitorFenced { monitor, resources } => {
+                self.on_monitor_lost(&MonitorLoss { monitor, only: resources, reason: ExitReason::Fenced });
+            }
+            Event::MonitorHung { monitor, culprit } => self.out.push(Effect::KillMonitor { monitor, culprit }),
+            Event::QuorumResourceLost { resource } => {
+                self.with_arbiter(|arbiter, env| arbiter.on_quorum_resource_lost(env, resource));
+            }
+            Event::WitnessTaken { round, epoch, stored, previous_heartbeat } => {
+                self.with_arbiter(|arbiter, env| {
+                    arbiter.on_witness_taken(env, round, epoch, *stored, previous_heartbeat)
+                });
+            }
+            Event::WitnessRefused { round, missing, text } => {
+                self.with_arbiter(|arbiter, env| arbiter.on_witness_refused(env, round, missing, &text));
+            }
+            Event::WitnessPersisted { epoch, n } => {
+                self.with_arbiter(|arbiter, env| arbiter.on_witness_persisted(env, epoch, n));
+            }
+            Event::WitnessLost { epoch, text } => {
+                self.with_arbiter(|arbiter, env| arbiter.on_witness_lost(env, epoch, &text));
+            }
+            Event::WitnessChecked { epoch, stamp, grace_requests } => {
+                self.on_witness_checked(epoch, stamp, &grace_requests)
+            }
+            Event::WitnessPolled { resource, voter, stamp, records } => {
+                let poll = PollResult { resource, voter, stamp, records };
+                self.membership.on_witness_polled(&self.cx, &self.consensus, &self.arbiter, poll, &mut self.out);
+            }
+            Event::Batch(events) => events.into_iter().for_each(|event| self.dispatch(event)),
+            Event::MediaSense { disconnected } => self.membership.on_media_sense(&self.cx, disconnected, &mut self.out),
+            Event::WitnessReach { reports } => self.cx.reach_reports = Some(reports),
+            Event::StoragePath { is_cut } => self.storage_path.is_cut = is_cut,
+            Event::Stop => self.stop(),
+            Event::StopCluster => self.membership.stop_cluster(&mut self.requests),
+        }
+    }
+
+    /// Handles a message from another engine, or from the witness that this node hosts.
+    fn on_peer_message(&mut self, from: NodeId, message: PeerMessage) {
+        let replicas = self.consensus.replicas();
+        match self.membership.admit(&self.cx, replicas, &self.executor, from, &message, &mut self.out) {
+            Admission::Accepted { has_duplicate_heartbeat } => {
+                let voter = message.sender.voter;
+                let is_new = |body: &PeerBody| !has_duplicate_heartbeat || !matches!(body, PeerBody::Heartbeat(_));
+                message.bodies.into_iter().filter(is_new).for_each(|body| self.on_peer_body(from, voter, body));
+            }
+            Admission::Dropped => {}
+            Admission::RolledBack => self.abort_client_requests(),
+        }
+    }
+
+    fn on_peer_body(&mut self, from: NodeId, voter: VoterId, body: PeerBody) {
+        let (cx, out) = (&self.cx, &mut self.out);
+        match body {
+            PeerBody::Raft(message) => {
+                let replicas = self.consensus.replicas_mut();
+                let is_for_witness = replicas.witness_with_voter(message.to).is_some();
+                if is_for_witness || !self.membership.lineage().is_blocked_by_prevent_quorum(&message) {
+                    replicas.receive(cx, from, message, out);
+                }
+            }
+            PeerBody::Heartbeat(heartbeat) => {
+                if let Some(witness) = &heartbeat.witness {
+                    self.consensus.replicas_mut().on_witness_report(
+                        cx,
+                        witness.voter,
+                        witness.term,
+                        witness.checked_age,
+                    );
+                }
+                self.membership.on_heartbeat(cx, &self.consensus, &self.arbiter, (from, voter), &heartbeat, out);
+            }
+            PeerBody::Proposals(proposals) => self.consensus.enqueue(proposals),
+            PeerBody::ReadIndexRequest { incarnation, number } => {
+                // If this node does not lead, the requester retries with the next leader.
+                let _ = self.reads.on_read_index_request(cx, self.consensus.replicas_mut(), from, incarnation, number);
+            }
+            PeerBody::ReadIndexResponse { incarnation, number, index } => {
+                self.reads.on_read_index_response(cx, incarnation, number, index);
+            }
+            // Handled on admission; or addressed to an earlier incarnation of this node.
+            PeerBody::Missed(_) | PeerBody::LinkStates(_) | PeerBody::RolledBack { .. } => {}
+        }
+    }
+
+    fn on_resource_status(&mut self, resource: Guid, generation: u64, status: Status) {
+        if matches!(status, Status::Arbitrated { .. } | Status::Released { .. }) {
+            return self
+                .with_arbiter(|arbiter, env| arbiter.on_quorum_call_returned(env, resource, generation, &status));
+        }
+        if matches!(status, Status::Terminated | Status::Closed) {
+            self.with_arbiter(|arbiter, env| arbiter.on_instance_ended(env, resource));
+        }
+        let is_terminating =
+            || self.state().resources.get(&resource).is_some_and(|current| current.state == ResourceState::Terminating);
+        // Terminations caused by a lease lapse are covered by one report for the whole node.
+        let is_covered =
+            status == Status::Terminated && self.membership.local().has_unreported_lapse() && !is_terminating();
+        let report = self.executor.on_status(resource, generation, status, self.cx.now());
+        self.requests.add_all(report.filter(|_| !is_covered));
+    }
+
+    fn on_monitor_lost(&mut self, loss: &MonitorLoss) {
+        loss.report(&self.cx, &mut self.requests, &mut self.out);
+        // A quorum device that the dead monitor defended is lost.
+        let quorum_resource = self.state().quorum.witness.as_ref().map(|witness| witness.resource);
+        if let Some(resource) = quorum_resource.filter(|resource| self.executor.was_in_lost_monitor(*resource, loss)) {
+            self.with_arbiter(|arbiter, env| match loss.reason {
+                ExitReason::Fenced => arbiter.on_instance_ended(env, resource),
+                ExitReason::Failed { .. } => arbiter.on_quorum_resource_lost(env, resource),
+            });
+        }
+        self.requests.add_all(self.executor.on_monitor_lost(&self.cx, loss));
+    }
+
+    fn on_witness_checked(&mut self, epoch: u64, stamp: Time, grace_requests: &[DeviceRecord]) {
+        if let Some(hosted) = self.consensus.replicas_mut().witness_in_epoch(epoch).filter(|_| stamp <= self.cx.now()) {
+            hosted.on_checked(stamp);
+            self.membership.on_witness_checked(&self.cx, grace_requests, &mut self.out);
+        }
+    }
+
+    fn stop(&mut self) {
+        if self.membership.stop(&self.cx, &mut self.requests) {
+            self.consensus.transfer_to_best_voter(&self.cx, &self.membership);
+        }
+    }
+}
+
+// ---- the rest of a step ----
+
+impl Engine {
+    fn run_timers(&mut self) {
+        let TickOutcome { has_ticked, has_raft_heartbeat } = self.ticker.run(&self.cx, self.consensus.replicas_mut());
+        // The leader sends its membership heartbeats together with its Raft heartbeats.
+        let is_heartbeat_due = has_raft_heartbeat || self.out.next_heartbeat() <= self.cx.now();
+        if is_heartbeat_due || has_ticked {
+            self.membership.update_connectivity(&self.cx, self.consensus.replicas(), &self.executor, &mut self.out);
+        }
+        if is_heartbeat_due || has_ticked && self.membership.is_grace_expiring(&self.cx, &self.consensus, &self.arbiter)
+        {
+            self.heartbeat_now();
+        }
+        if self.next_ownership_check().is_some_and(|at| at <= self.cx.now()) {
+            let lacks_majority = self.contact().lacks_majority();
+            if let Some(hosted) = self.consensus.replicas_mut().witness_mut() {
+                hosted.request_check(&self.cx, lacks_majority, &mut self.out);
+            }
+        }
+        self.membership.poll_witness(&self.cx, &self.consensus, &self.arbiter, &mut self.out);
+        let is_leaderless = self.contact().is_leaderless();
+        self.consensus.replicas_mut().campaign_as_learner_if_leaderless(&self.cx, is_leaderless);
+        self.requests.add_all(self.executor.take_due_pending_reports(self.cx.now()));
+        self.requests.expire(self.membership.contact(&self.cx, &self.consensus), &mut self.out);
+    }
+
+    /// Runs every component once. Returns whether another round may find work.
+    fn run_round(&mut self) -> bool {
+        let before = self.out.effects().len();
+        self.drain_replica();
+        self.drain_witness();
+        let drained = self.out.effects().len();
+        self.update_leadership();
+        self.update_lineage();
+        self.update_local_membership();
+        self.membership.report_interfaces(&self.cx, &mut self.requests);
+        self.membership.report_utc_offset(&self.cx, &mut self.requests);
+        if self.membership.local().may_run() {
+            self.storage_path.report(&self.cx, &mut self.requests);
+        }
+        self.with_arbiter(Arbiter::reconcile);
+        self.reconcile_resources();
+        let witness_lost_at = self.arbiter.lost_at();
+        self.consensus.run_leader_tasks(
+            &self.cx,
+            &mut self.membership,
+            witness_lost_at,
+            &mut self.requests,
+            &mut self.out,
+        );
+        self.send_requests();
+        self.reads.process(&self.cx, &mut self.consensus, &self.membership, &mut self.out);
+
+        let has_more =
+            self.consensus.replicas_mut().take_needs_drain() || self.snapshots.is_due(&self.cx, self.replicas());
+        // Done once every component has seen the replicas' output.
+        let after = self.out.effects().len();
+        let is_done = after == before || after == drained && self.replicas().is_drained() && self.is_steady();
+        has_more || !is_done
+    }
+
+    /// Detects that this node has gained or lost leadership.
+    fn update_leadership(&mut self) {
+        if self.consensus.has_leadership_changed() {
+            self.membership.on_leadership_change(&self.consensus);
+            self.consensus.change_leadership(&self.cx, self.membership.peers(), &mut self.requests, &mut self.out);
+            self.reads.clear_leader_reads();
+            self.on_leader_changed();
+        } else if self.consensus.take_first_grant(&self.cx, &self.membership) {
+            // Grant the first leases now instead of at the next heartbeat.
+            self.membership.invalidate_earned_lease();
+            self.heartbeat_now();
+        }
+    }
+
+    /// A node that has to rejoin gives up everything first.
+    fn update_lineage(&mut self) {
+        if self.membership.lineage().is_rejoin_due() {
+            self.with_arbiter(|arbiter, env| arbiter.relinquish(env, "this node rejoins another lineage"));
+            self.executor.terminate_all(&mut self.out);
+            if !self.executor.is_active() {
+                self.abort_client_requests();
+                self.membership.rejoin(&mut self.out);
+            }
+        }
+        self.membership.update_lineage(&self.cx, self.consensus.replicas_mut(), &mut self.requests);
+    }
+
+    fn update_local_membership(&mut self) {
+        let has_left = self.membership.update_local(
+            &self.cx,
+            &self.consensus,
+            &mut self.executor,
+            &mut self.requests,
+            &mut self.out,
+        );
+        if has_left {
+            self.with_arbiter(|arbiter, env| arbiter.relinquish(env, "the service stops"));
+            self.abort_client_requests();
+            self.out.push(Effect::Stopped);
+        }
+    }
+
+    fn reconcile_resources(&mut self) {
+        if self.has_state() {
+            let must_open = self.arbiter.resource_to_keep_open();
+            let permit = RunPermit { must_open, ..self.membership.local().run_permit(&self.cx) };
+            self.requests.add_all(self.executor.reconcile(self.cx.state(), permit, &mut self.out));
+        }
+    }
+
+    /// Sends this node's pending requests to the leader.
+    fn send_requests(&mut self) {
+        if self.requests.is_empty() {
+            return;
+        }
+        let Some(leader) = self.leader() else { return };
+        let proposals = self.requests.take_due_proposals(self.cx.now(), self.cx.resend_interval());
+        if proposals.is_empty() {
+            return;
+        }
+        if leader != self.cx.node() {
+            self.send(leader, PeerBody::Proposals(proposals));
+        } else if self.is_leader() {
+            self.consensus.enqueue(proposals);
+            self.consensus.propose(&self.cx, self.membership.peers());
+        }
+    }
+}
+
+// ---- the replicas' output ----
+
+impl Engine {
+    fn drain_replica(&mut self) {
+        for output in self.consensus.replicas_mut().drain_own(&self.cx) {
+            let replicas = self.consensus.replicas();
+            match output {
+                ReplicaOutput::Persist { n, mut writes } => {
+                    writes.extend(self.membership.take_positions_write(&self.cx, replicas));
+                    self.out.push(Effect::Persist { n, writes });
+                }
+                // A store that is being discarded must not vote or acknowledge.
+                ReplicaOutput::Send { .. } if self.membership.lineage().is_rejoining() => {}
+                ReplicaOutput::Send { to, message } => {
+                    if replicas.witness_with_voter(to).is_some() {
+                        self.consensus.replicas_mut().deliver_to_witness(message);
+                    } else if let Some(to) = self.contact().node_of(to) {
+                        self.send(to, PeerBody::Raft(message));
+                    }
+                }
+                ReplicaOutput::Committed { index, term, payload } => self.on_committed(index, term, payload),
+                ReplicaOutput::Restored(snapshot) => self.on_snapshot_restored(&snapshot.data),
+                ReplicaOutput::Role { term, leader, is_leader } => self.on_role_changed(term, leader, is_leader),
+                ReplicaOutput::ReadReady { context, index } => {
+                    self.reads.on_read_confirmed(&self.cx, replicas, &self.membership, context, index, &mut self.out);
+                }
+                ReplicaOutput::ReadLost { context } => self.reads.on_read_lost(context),
+            }
+        }
+        self.snapshots.request_if_due(&self.cx, self.consensus.replicas(), &mut self.out);
+    }
+
+    fn drain_witness(&mut self) {
+        let Some(hosted) = self.consensus.replicas_mut().witness_mut() else { return };
+        let epoch = hosted.epoch();
+        let WitnessOutput { messages, log_lines, reads } = hosted.drain(&mut self.out);
+        let (cx, replicas, membership) = (&self.cx, self.consensus.replicas(), &self.membership);
+        for (to, message) in messages {
+            if let Some(to) = self.contact().node_of(to) {
+                let message = membership.new_message(cx, replicas, to, vec![PeerBody::Raft(message)]);
+                self.out.push(Effect::WitnessSend { epoch, to, message });
+            }
+        }
+        for text in log_lines {
+            self.out.log(cx, Level::Debug, Component::Quorum, text);
+        }
+        for (context, index) in reads {
+            match index {
+                Some(index) => {
+                    self.reads.on_read_confirmed_by_witness(cx, replicas, membership, context, index, &mut self.out)
+                }
+                None => self.reads.on_read_lost(context),
+            }
+        }
+        if let Some(hosted) = self.consensus.replicas_mut().witness_mut() {
+            hosted.compact_file_share_log(cx, &mut self.out);
+        }
+    }
+
+    fn on_committed(&mut self, index: u64, term: u64, payload: Payload) {
+        if !self.has_state() {
+            return;
+        }
+        let is_change_of_voters = matches!(payload, Payload::Voters(_));
+        if matches!(&payload, Payload::Voters(next) if next.voters != self.state().quorum.voters.voters) {
+            self.membership.on_vote_change(index);
+        }
+        let prepared = self.prepared.take(index, term, &payload);
+        let Some(applied) = self.cx.apply(index, payload, prepared) else { return self.stop_on_unreadable_log() };
+        let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } = &*applied;
+        self.out.extend(updates.iter().cloned().map(Effect::Updated));
+        self.out.extend(notices.iter().cloned().map(Effect::Notice));
+        self.out.extend(panics.iter().map(|message| Effect::Panicked { index, message: message.clone() }));
+        self.trace_state();
+        let is_local = |id: &Guid| self.cx.state().groups.get(id).is_none_or(|group| group.owner == self.cx.node());
+        let is_relevant = |id: &Guid| !affects_only_owners || is_local(id);
+        self.executor
+            .on_state_changed(touched.as_ref().map(|groups| groups.iter().copied().filter(is_relevant).collect()));
+        if is_change_of_voters {
+            self.membership.on_voters_changed(&self.cx);
+        }
+        self.consensus.on_proposals_applied(outcomes.iter().map(|(id, _)| *id));
+        for (id, outcome) in outcomes {
+            self.membership.on_request_applied(id.node, index);
+            self.requests.on_applied(&self.cx, *id, outcome, &mut self.out);
+        }
+    }
+
+    fn on_snapshot_restored(&mut self, data: &Bytes) {
+        if data.is_empty() {
+            return;
+        }
+        let before = self.has_state().then(|| self.snapshot());
+        if !self.cx.restore(data) {
+            return self.stop_on_unreadable_log();
+        }
+        if let Some(before) = before {
+            self.out.push(Effect::Updated(Arc::new(Update::new(before, self.snapshot(), &[]))));
+        }
+        self.trace_state();
+        self.executor.on_state_changed(None);
+        self.membership.on_snapshot_restored(&self.cx);
+        self.requests.on_snapshot_restored(&self.cx, &mut self.out);
+    }
+
+    fn trace_state(&mut self) {
+        if self.cx.is_traced() {
+            self.out.push(Effect::Applied(self.snapshot()));
+        }
+    }
+
+    /// Stops the service, because skipping an entry would make this node's state differ from the others'.
+    fn stop_on_unreadable_log(&mut self) {
+        let text = "the replicated log cannot be read; run the same build of Wolfden on every node".to_owned();
+        self.out.log(&self.cx, Level::Error, Component::Cs, format!("The Cluster service ends: {text}."));
+        self.out.push(Effect::Fatal(text));
+        self.out.push(Effect::Stopped);
+    }
+
+    fn on_role_changed(&mut self, term: u64, leader: Option<VoterId>, is_leader: bool) {
+        self.membership.enter_term(&self.consensus);
+        if !is_leader {
+            let name =
+                leader.and_then(|leader_voter| self.contact().node_of(leader_voter)).map(|n| self.state().node_name(n));
+            let text = match name {
+                Some(name) => format!("'{name}' leads, term {term}."),
+                None => format!("No leader is known, term {term}."),
+            };
+            self.out.log(&self.cx, Level::Debug, Component::Gum, text);
+        }
+        self.on_leader_changed();
+    }
+}
+
+// ---- calls that involve several components ----
+
+impl Engine {
+    fn with_arbiter(&mut self, call: impl FnOnce(&mut Arbiter, &mut Environment<'_>)) {
+        let Engine { cx, membership, consensus, executor, requests, out, arbiter, .. } = self;
+        call(arbiter, &mut Environment { cx, membership, consensus, executor, requests, out });
+    }
+
+    fn send(&mut self, to: NodeId, body: PeerBody) {
+        self.membership.send(&self.cx, self.consensus.replicas(), to, body, &mut self.out);
+    }
+
+    fn heartbeat_now(&mut self) {
+        self.out.heartbeat_now(&self.cx, self.consensus.is_leader());
+    }
+
+    /// Sends everything that is outstanding again, and heartbeats in the new term.
+    fn on_leader_changed(&mut self) {
+        self.requests.resend_all();
+        self.reads.resend();
+        self.heartbeat_now();
+    }
+
+    fn abort_client_requests(&mut self) {
+        self.requests.abort(&self.cx, &mut self.out);
+        self.reads.abort(&mut self.out);
+    }
+}

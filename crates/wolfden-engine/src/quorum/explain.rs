@@ -1,0 +1,187 @@
+//! Explains the votes in prose: who has one or why not, how many are needed, and what the next failure would do.
+//!
+//! The text comes from running each failure through the rules, never from separate heuristics, so it matches what the
+//! cluster would do.
+
+use clusreg::{VecMap, VecSet};
+use wolfden_api::NodeId;
+
+use super::model::{Voter, Votes};
+use super::rules::{QuorumStatus, WitnessAccess, quorum_status, rebalance, votes_needed};
+use crate::wording::{join_list, pluralize};
+
+/// Explains the votes for `cluster quorum show` and the dashboard: who has one, how many are needed and present, the
+/// effect of each single failure, and how many simultaneous failures are tolerated.
+///
+/// `up` lists the nodes in the queried partition, `witness_healthy` is whether it can use the witness, and `name`
+/// returns a node's display name.
+#[must_use]
+pub fn explain(
+    votes: &Votes,
+    up: &VecSet<NodeId>,
+    witness_healthy: bool,
+    name: &dyn Fn(NodeId) -> String,
+) -> Vec<String> {
+    let explainer = Explainer { votes, up, witness_healthy, name };
+    let mut sentences = explain_present(votes, up, witness_healthy, name);
+    if explainer.is_running() {
+        sentences.extend(explainer.describe_failures());
+        sentences.push(explainer.describe_margin());
+        if !votes.dynamic_quorum {
+            sentences.push("Dynamic quorum is off, so votes are not adjusted when nodes fail.".to_owned());
+        }
+    }
+    sentences
+}
+
+/// Like [`explain`], without what further failures would do: that presumes links and storage paths that work.
+#[must_use]
+pub fn explain_present(
+    votes: &Votes,
+    up: &VecSet<NodeId>,
+    witness_healthy: bool,
+    name: &dyn Fn(NodeId) -> String,
+) -> Vec<String> {
+    let explainer = Explainer { votes, up, witness_healthy, name };
+    let mut sentences = vec![explainer.describe_voters()];
+    sentences.extend(explainer.describe_non_voters());
+    sentences.push(explainer.describe_status());
+    sentences
+}
+
+/// Who has a vote and how many are needed, for a node that has no quorum. It gives no verdict: the votes may have changed
+/// without this node, so that those which it hears add up to a majority that does not exist.
+#[must_use]
+pub fn explain_last_known(votes: &Votes, name: &dyn Fn(NodeId) -> String) -> Vec<String> {
+    let explainer = Explainer { votes, up: &VecSet::new(), witness_healthy: false, name };
+    vec![
+        format!("As far as this node knows, {}", explainer.describe_voters()),
+        format!("Quorum requires {} of {} (more than half).", votes_needed(votes), votes.total()),
+    ]
+}
+
+struct Explainer<'a> {
+    votes: &'a Votes,
+    up: &'a VecSet<NodeId>,
+    witness_healthy: bool,
+    name: &'a dyn Fn(NodeId) -> String,
+}
+
+impl Explainer<'_> {
+    fn describe_voters(&self) -> String {
+        let voters = self.votes.voters();
+        let total = self.votes.total();
+        format!("{} counted: {}.", pluralize(total, "vote is", "votes are"), self.join_names(voters, "and"))
+    }
+
+    /// Who has no vote, with the reason.
+    fn describe_non_voters(&self) -> Option<String> {
+        let nodes = self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)).map(|(id, node)| {
+            let reason = match (node.weight, self.up.contains(id)) {
+                (false, _) if !self.votes.model().has_node_votes() => "only the disk has a vote",
+                (false, _) => "NodeWeight 0",
+                (true, false) => "not up",
+                (true, true) => "vote removed to keep the total odd",
+            };
+            format!("{} ({reason})", (self.name)(*id))
+        });
+        let witness = self.votes.witness.filter(|vote| !vote.dynamic).map(|vote| {
+            let reason =
+                if self.witness_healthy { "not needed, because the number of node votes is odd" } else { "not usable" };
+            format!("the {} ({reason})", vote.kind)
+        });
+        let entries: Vec<String> = nodes.chain(witness).collect();
+        (!entries.is_empty()).then(|| format!("Not currently voting: {}.", entries.join(", ")))
+    }
+
+    fn describe_status(&self) -> String {
+        let (total, needed) = (self.votes.total(), votes_needed(self.votes));
+        let head =
+            format!("Quorum requires {needed} of {total} (more than half). Votes present: {}.", self.votes_present());
+        let tail = match quorum_status(self.votes, self.up, self.access()) {
+            QuorumStatus::Quorate => " Quorum is kept.",
+            QuorumStatus::NeedsWitness => " Quorum is kept as long as the witness is owned here.",
+            QuorumStatus::Lost => " Quorum is lost: every resource here is terminated (event 1177).",
+        };
+        head + tail
+    }
+
+    /// One sentence for each set of voters whose failure has the same outcome.
+    fn describe_failures(&self) -> Vec<String> {
+        let nodes = self.up.iter().filter(|id| self.votes.nodes.contains_key(id)).map(|id| Voter::Node(*id));
+        let witness = self.votes.witness.filter(|_| self.witness_healthy).map(|vote| Voter::Witness(vote.kind));
+        let mut by_outcome: VecMap<Option<(usize, usize)>, VecSet<Voter>> = VecMap::new();
+        for voter in nodes.chain(witness) {
+            by_outcome.entry(self.votes_after_failure(voter)).or_default().insert(voter);
+        }
+        let sentence = |(outcome, voters): (Option<(usize, usize)>, VecSet<Voter>)| {
+            let names = self.join_names(voters, "or");
+            match outcome {
+                None => format!("If {names} fails next, the cluster stops."),
+                Some((total, needed)) => {
+                    let remaining = pluralize(total, "vote is", "votes are");
+                    format!(
+                        "If {names} fails next, the cluster keeps running. After that, {remaining} counted and \
+                         {needed} needed."
+                    )
+                }
+            }
+        };
+        by_outcome.into_iter().rev().map(sentence).collect()
+    }
+
+    /// The votes in force and needed after `lost` fails; `None` if quorum is lost.
+    fn votes_after_failure(&self, lost: Voter) -> Option<(usize, usize)> {
+        let mut up = self.up.clone();
+        let mut witness_healthy = self.witness_healthy;
+        match lost {
+            Voter::Node(id) => {
+                up.remove(&id);
+            }
+            Voter::Witness(_) => witness_healthy = false,
+        }
+        match quorum_status(self.votes, &up, witness_access(witness_healthy)) {
+            QuorumStatus::Lost => None,
+            QuorumStatus::Quorate | QuorumStatus::NeedsWitness => {
+                let next = rebalance(self.votes, &up, witness_healthy);
+                Some((next.total(), votes_needed(&next)))
+            }
+        }
+    }
+
+    fn describe_margin(&self) -> String {
+        match self.votes_present().saturating_sub(votes_needed(self.votes)) {
+            0 => "The cluster cannot currently tolerate the loss of any vote.".to_owned(),
+            1 => "The cluster can tolerate the loss of 1 vote at a time.".to_owned(),
+            spare => format!("The cluster can tolerate the loss of {spare} votes at a time."),
+        }
+    }
+
+    fn is_running(&self) -> bool {
+        quorum_status(self.votes, self.up, self.access()) != QuorumStatus::Lost
+    }
+
+    fn votes_present(&self) -> usize {
+        let witness = self.witness_healthy && self.votes.witness_has_vote();
+        self.up.iter().filter(|id| self.votes.has_vote(**id)).count() + usize::from(witness)
+    }
+
+    fn access(&self) -> WitnessAccess {
+        witness_access(self.witness_healthy)
+    }
+
+    fn join_names(&self, voters: VecSet<Voter>, conjunction: &str) -> String {
+        let names: Vec<String> = voters
+            .into_iter()
+            .map(|voter| match voter {
+                Voter::Node(id) => (self.name)(id),
+                Voter::Witness(kind) => format!("the {kind}"),
+            })
+            .collect();
+        if names.is_empty() { "nobody".to_owned() } else { join_list(&names, conjunction) }
+    }
+}
+
+fn witness_access(witness_healthy: bool) -> WitnessAccess {
+    if witness_healthy { WitnessAccess::Reachable } else { WitnessAccess::Unreachable }
+}

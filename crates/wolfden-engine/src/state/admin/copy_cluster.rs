@@ -1,0 +1,172 @@
+//! Makes a copied cluster independent: a new id, a new lineage, and one authoritative node.
+//!
+//! Groups, resources, properties and the registry are otherwise unchanged. The other nodes are marked down and rejoin
+//! with empty stores. Paths into the original's folder are redirected to the copy's, so that the two do not share
+//! files. Read-only tokens are revoked: a copy cannot know which of them were revoked after it was taken.
+
+use clusreg::Key;
+use wolfden_api::registry::{Batch, Value, ValueType};
+use wolfden_api::{Guid, NodeId};
+
+use crate::Lineage;
+use crate::replica::{EntryBody, HardState, RaftSnapshot, StoredState, StoredStateError, VoterId, Voters};
+use crate::state::command::LogBatch;
+use crate::state::effects::Effects;
+use crate::state::model::cluster_state::ClusterState;
+use crate::state::nodes::network;
+
+/// The keys whose subtrees are searched for paths.
+const KEYS_WITH_PATHS: [&str; 2] = ["Resources", "ResourceTypes"];
+
+/// The cluster registry key that maps the names of read-only tokens to their digests.
+pub const READ_ONLY_TOKENS_KEY: &str = "ReadOnlyTokens";
+
+/// The identity of a cluster that is made from one node's copied or repaired store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClusterCopy {
+    /// Its new id; `None`: it keeps the one it has.
+    pub id: Option<Guid>,
+    /// Its lineage; greater than that of the copy.
+    pub lineage: Lineage,
+    /// The node whose store this is.
+    pub node: NodeId,
+    /// The id of that store.
+    pub voter: VoterId,
+    /// The folder of the original, and that of the copy.
+    pub relocation: Option<(String, String)>,
+}
+
+impl ClusterCopy {
+    /// The new cluster's initial store, with everything in the copied one. Uncommitted entries are included, because
+    /// they may have been acknowledged.
+    ///
+    /// # Errors
+    /// [`StoredStateError`]: the copy is empty or inconsistent.
+    pub fn to_stored_state(&self, copied: &StoredState) -> Result<StoredState, StoredStateError> {
+        copied.check()?;
+        if copied.snapshot.index == 0 {
+            return Err(StoredStateError::Empty);
+        }
+        let mut state: ClusterState = decode(&copied.snapshot.data, copied.snapshot.index)?;
+        for entry in &copied.entries {
+            match &entry.body {
+                EntryBody::Data(bytes) => {
+                    let batch: LogBatch = decode(bytes, entry.index)?;
+                    state.apply_without_updates(entry.index, &batch);
+                }
+                EntryBody::Empty | EntryBody::Change(_) => state.applied = entry.index,
+            }
+        }
+        self.rewrite_state(&mut state);
+        let index = copied.last_index();
+        let term = copied.hard_state.term + 1;
+        let data = state.to_bytes();
+        Ok(StoredState {
+            hard_state: HardState { term, vote: 0, commit: index },
+            snapshot: RaftSnapshot { index, term, voters: self.voters(), data: data.into() },
+            ..StoredState::default()
+        })
+    }
+
+    fn voters(&self) -> Voters {
+        Voters::new(&[self.voter.0], &[])
+    }
+
+    fn rewrite_state(&self, state: &mut ClusterState) {
+        let mut effects = Effects::new(state.applied, state.at);
+        let _ = state.on_voters_changed(state.applied, &self.voters());
+        // As after force quorum: the others are down, the witness has another store, and votes come back with the nodes.
+        let _ = state.on_quorum_forced(self.node, self.lineage, &mut effects);
+        // No client is waiting for the outcomes of the original's requests.
+        state.outcomes.clear();
+        state.done_below.clear();
+        if state.hive.key(READ_ONLY_TOKENS_KEY).is_some() {
+            state.write_hive(Batch::at("").delete_tree(READ_ONLY_TOKENS_KEY), &mut effects);
+        }
+        if let Some(id) = self.id {
+            // Groups isolated on the original's nodes do not concern the copy.
+            state.nodes.values_mut().for_each(|node| node.isolated_since = None);
+            let batch = Batch::at("").set_value("ClusterInstanceID", Value::sz(&id.to_string()));
+            let batch = network::rekey_for_cluster(batch, &state.hive, state.config.id, id);
+            state.write_hive(batch, &mut effects);
+        }
+        if let Some((from, to)) = &self.relocation {
+            for batch in relocation_batches(state, from, to) {
+                // A path that has become too long for the registry stays as it was.
+                let _ = state.apply_registry_batch(&batch, &mut effects);
+            }
+        }
+    }
+}
+
+fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8], index: u64) -> Result<T, StoredStateError> {
+    postcard::from_bytes(bytes).map_err(|_| StoredStateError::Unreadable(index))
+}
+
+/// One batch for each key with values that name something in the folder `from`.
+fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> {
+    let mut batches = Vec::new();
+    let mut keys: Vec<Key<'_>> = KEYS_WITH_PATHS.iter().filter_map(|path| state.hive.key(path)).collect();
+    while let Some(key) = keys.pop() {
+        keys.extend(key.subkeys());
+        let relocated = key.values().filter_map(|(name, value)| Some((name, relocate_value(value, from, to)?)));
+        let mut batch = Batch::at(key.path());
+        for (name, value) in relocated {
+            batch = batch.set_value(name, value);
+        }
+        if !batch.commands.is_empty() {
+            batches.push(batch);
+        }
+    }
+    batches
+}
+
+/// The value with paths under `from` redirected to `to`; `None` if it has none.
+fn relocate_value(value: &Value, from: &str, to: &str) -> Option<Value> {
+    if value.kind == ValueType::MULTI_SZ {
+        let items = value.as_multi_sz()?;
+        let relocated: Vec<String> = items.iter().map(|item| relocate_text(item, from, to)).collect();
+        return (relocated != items).then(|| Value::multi_sz(relocated));
+    }
+    let text = value.as_sz()?;
+    let relocated = relocate_text(&text, from, to);
+    (relocated != text).then(|| Value { kind: value.kind, ..Value::sz(&relocated) })
+}
+
+/// Replaces the path `from` with `to` wherever it occurs as a complete path or path prefix, such as inside a quoted
+/// command line.
+fn relocate_text(text: &str, from: &str, to: &str) -> String {
+    let mut relocated = String::new();
+    let mut rest = text;
+    while let Some(index) = rest.find(from).filter(|_| !from.is_empty()) {
+        let (before, after) = (&rest[..index], &rest[index + from.len()..]);
+        let is_name_char = |ch: char| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.');
+        // `/a/lab` is neither in `/a/lab-2` nor in `/b/a/lab`.
+        let is_full_match = !after.starts_with(is_name_char) && !before.ends_with(is_name_char);
+        relocated.push_str(before);
+        relocated.push_str(if is_full_match { to } else { from });
+        rest = after;
+    }
+    relocated + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_under_the_moved_folder_are_rewritten() {
+        let check = |text: &str, expected: &str| assert_eq!(relocate_text(text, "/a/lab", "/c"), expected);
+        check("/a/lab", "/c");
+        check("/a/lab/shared/hello.txt", "/c/shared/hello.txt");
+        check("\"/a/lab/bin/x\" --dir=/a/lab --to /a/labor", "\"/c/bin/x\" --dir=/c --to /a/labor");
+        check("/a/lab-2/x /a/lab.old /b/a/lab/x", "/a/lab-2/x /a/lab.old /b/a/lab/x");
+        check("C:\\a", "C:\\a");
+        assert_eq!(relocate_text("x", "", "/c"), "x");
+        let list = Value::multi_sz(["/a/lab/1", "2"]);
+        assert_eq!(relocate_value(&list, "/a/lab", "/c"), Some(Value::multi_sz(["/c/1", "2"])));
+        assert_eq!(relocate_value(&Value::dword(7), "/a/lab", "/c"), None);
+        let expand = relocate_value(&Value::expand_sz("/a/lab/%X%"), "/a/lab", "/c");
+        assert_eq!(expand, Some(Value::expand_sz("/c/%X%")));
+    }
+}

@@ -1,0 +1,117 @@
+//! Import: applies `.reg` text to the cluster configuration (`cluster registry import`).
+//!
+//! Not everything in the registry is configuration. The nodes, their addresses, the votes and the witness are the
+//! cluster's *identity*, which no import changes. Groups, resources, types, group sets and networks are objects:
+//! importing the key of a missing one creates it, with all that belongs to it. Every other key is written verbatim.
+//!
+//! 1. An imported object is matched by id, then by name; failing that, it is created with its imported id. So a backup
+//!    restores deleted objects, and another cluster's export yields a copy. Ids inside values are translated, and nodes
+//!    are matched by name.
+//! 2. Existing objects are never started, stopped or deleted. A new object runs if it ran in the source cluster.
+//! 3. The import works on a copy of the state. Either it is refused as a whole, or the copy replaces the state, with a
+//!    report of what was created, changed and skipped. A dry run omits the replacement.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `parsed_reg_text` | the text's content, matched to existing objects |
+//! | `objects` | creating missing objects; dependencies; nodes for new groups |
+//! | `keys` | keys and values, and what differs |
+//! | `value_rules` | which values are accepted, and why others are not |
+//! | `report` | the human-readable result |
+
+mod keys;
+mod objects;
+mod parsed_reg_text;
+mod report;
+mod value_rules;
+
+use clusreg::{Hive, Key, VecSet};
+use wolfden_api::registry::Batch;
+use wolfden_api::{Guid, Level, Refusal};
+
+use self::parsed_reg_text::ImportSource;
+pub use self::report::{ImportItem, ImportOutcome, ImportReport, ImportRow};
+use crate::notice::Component;
+use crate::state::command::CommandOutput;
+use crate::state::effects::Effects;
+use crate::state::model::cluster_state::ClusterState;
+
+impl ClusterState {
+    /// Carries out an import, or refuses it and changes nothing.
+    pub(in crate::state) fn import(
+        &mut self,
+        text: &Batch,
+        exact: bool,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let notice_count = effects.notices.len();
+        let mut next = self.clone();
+        match Importer::run(&mut next, effects, text, exact) {
+            Ok(report) => {
+                *self = next;
+                Ok(CommandOutput::Imported(report))
+            }
+            Err(refusal) => {
+                effects.notices.truncate(notice_count);
+                Err(refusal)
+            }
+        }
+    }
+
+    /// A dry run of an import. `text` and `exact` as in [`Operation::Import`](wolfden_api::Operation::Import).
+    ///
+    /// # Errors
+    /// When it would be refused, with the same reason.
+    pub fn dry_run_import(&self, text: &Batch, exact: bool) -> Result<ImportReport, Refusal> {
+        Importer::run(&mut self.clone(), &mut Effects::new(self.applied, self.at), text, exact)
+    }
+}
+
+/// Runs one import on a copy of the state.
+struct Importer<'a> {
+    state: &'a mut ClusterState,
+    effects: &'a mut Effects,
+    source: ImportSource,
+    exact: bool,
+    /// The groups and resources that it has created.
+    created: VecSet<Guid>,
+    report: ImportReport,
+}
+
+impl Importer<'_> {
+    fn run(
+        state: &mut ClusterState,
+        effects: &mut Effects,
+        text: &Batch,
+        exact: bool,
+    ) -> Result<ImportReport, Refusal> {
+        let source = ImportSource::read(text, state.config.id)?;
+        let text = source.text.clone();
+        let mut import =
+            Importer { state, effects, source, exact, created: VecSet::new(), report: ImportReport::default() };
+        import.delete_keys()?;
+        import.import_types(&text);
+        import.import_groups(&text)?;
+        import.import_resources(&text);
+        import.match_registry_only_objects(&text);
+        import.write_keys(&text)?;
+        import.import_dependencies(&text)?;
+        import.place_groups();
+        let Importer { effects, report, .. } = import;
+        let ImportReport { created, changed, skipped, .. } = report;
+        if created + changed > 0 {
+            let text = format!("The registry was imported: {created} created, {changed} changed, {skipped} skipped.");
+            effects.log(Level::Information, Component::Dm, None, text);
+        }
+        Ok(report)
+    }
+
+    fn skip(&mut self, item: ImportItem, reason: impl Into<String>) {
+        self.report.add(ImportOutcome::LeftOut, item, reason.into());
+    }
+}
+
+/// The keys directly below a key, in order; none when it is not there.
+fn subkeys<'a>(hive: &'a Hive, path: &str) -> impl Iterator<Item = Key<'a>> + use<'a> {
+    hive.key(path).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>())
+}

@@ -1,0 +1,546 @@
+//! Creating, changing and deleting resources; dependencies; possible owners (reference 03.3, 08.2).
+
+use std::collections::VecDeque;
+
+use clusreg::{VecMap, VecSet};
+use wolfden_api::codes::win32;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Level, Millis, NodeId, Refusal, Time, names};
+
+use super::groups::check_name;
+use crate::Change;
+use crate::state::command::CommandOutput;
+use crate::state::effects::Effects;
+use crate::state::limits;
+use crate::state::model::cluster_state::{ClusterState, Group, Resource, ResourceState};
+use crate::state::model::dependency::{self, Expression};
+use crate::state::properties::common;
+use crate::state::properties::typed_config::ResourceConfig;
+
+impl ClusterState {
+    pub(in crate::state) fn create_resource(
+        &mut self,
+        id: Guid,
+        group: Guid,
+        name: &str,
+        type_name: &str,
+        separate_monitor: bool,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        check_name("resource", name)?;
+        // Here alone, "not available" means that the group is being deleted (MS-CMRP 3.1.4.2.10).
+        let owner = self.group(group).map_err(|refusal| refusal.with_code(win32::ERROR_GROUP_NOT_FOUND))?;
+        self.check_group_not_deleting(group)?;
+        let type_name = self.find_type(type_name)?.config.name.clone();
+        self.check_resource_name_free(name, None)?;
+        self.check_single_instance(&type_name, group, None)?;
+        if self.resources.contains_key(&id) {
+            return Err(Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, format!("The id {id} is taken.")));
+        }
+        if self.resources.len() >= limits::RESOURCES {
+            let text = format!("A cluster holds at most {} resources.", limits::RESOURCES);
+            return Err(Refusal::new(win32::ERROR_CLUSTER_MAXNUM_OF_RESOURCES_EXCEEDED, text));
+        }
+        let path = format!("Resources\\{id}");
+        let mut batch =
+            Batch::at("").create_key(&path).set_value("Name", Value::sz(name)).set_value("Type", Value::sz(&type_name));
+        if separate_monitor {
+            batch = batch.set_value(common::resource::SEPARATE_MONITOR, Value::dword(1));
+        }
+        // A new resource is offline until somebody brings it online.
+        batch = batch.set_value(common::resource::PERSISTENT_STATE, Value::dword(0));
+        let members = owner.resources.iter().copied().chain([id]).collect();
+        self.try_write_hive(
+            &set_group_members(batch.create_key(format!("{path}\\Parameters")), group, &members),
+            effects,
+        )?;
+        let config = ResourceConfig::read(&self.hive, id);
+        self.add_resource(Resource::new(id, group, config, effects.at));
+        if let Some(group) = self.groups.get_mut(&group) {
+            group.resources.insert(id);
+        }
+        let group_name = &self.group(group)?.config.name;
+        let text = format!("Resource '{name}' of type '{type_name}' was created in group '{group_name}'.");
+        effects.log_resource(Level::Information, name, text);
+        Ok(CommandOutput::Done)
+    }
+
+    pub(in crate::state) fn delete_resource(
+        &mut self,
+        id: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let resource = self.resource(id)?;
+        let (name, group, state) = (resource.config.name.clone(), resource.group, resource.state);
+        self.check_not_quorum_resource(id, win32::ERROR_CORE_RESOURCE, "deleted")?;
+        if self.is_core_resource(id) {
+            let text = format!("'{name}' is the cluster's name and cannot be deleted. You can take it offline.");
+            return Err(Refusal::new(win32::ERROR_CORE_RESOURCE, text).with_fact("Resource", name));
+        }
+        if let Some(dependent) = self.resources_of(group).find(|r| r.config.dependencies.contains(id)) {
+            return Err(Refusal::new(
+                win32::ERROR_DEPENDENT_RESOURCE_EXISTS,
+                format!("'{}' depends on '{name}'. Remove that dependency first.", dependent.config.name),
+            )
+            .with_fact("Dependent", &dependent.config.name));
+        }
+        if !state.is_stopped() {
+            return Err(Refusal::new(
+                win32::ERROR_INVALID_STATE,
+                format!("Resource '{name}' is {}. Take it offline first.", state.client_name()),
+            )
+            .with_fact("State", state.client_name()));
+        }
+        self.check_all_nodes_up_for_deletion(resource)?;
+        self.write_hive(
+            self.with_checkpoints_deleted(Batch::at("").delete_tree(format!("Resources\\{id}")), id),
+            effects,
+        );
+        self.remove_resource(id);
+        if let Some(group) = self.groups.get_mut(&group) {
+            group.resources.remove(&id);
+        }
+        self.write_group_members(group, effects);
+        effects.touch(group);
+        effects.log_resource(Level::Information, &name, format!("Resource '{name}' was deleted.")).change =
+            Some(Change::Deleted);
+        Ok(CommandOutput::Done)
+    }
+
+    pub(in crate::state) fn rename_resource(
+        &mut self,
+        id: Guid,
+        name: &str,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        self.resource(id)?;
+        check_name("resource", name)?;
+        self.check_resource_name_free(name, Some(id)).map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
+        self.try_write_hive(&Batch::at(format!("Resources\\{id}")).set_value("Name", Value::sz(name)), effects)?;
+        Ok(CommandOutput::Done)
+    }
+
+    /// ChangeClusterResourceGroup: moves the resource and its whole dependency tree to another group.
+    pub(in crate::state) fn change_resource_group(
+        &mut self,
+        id: Guid,
+        to: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let from = self.resource(id)?.group;
+        if from == to {
+            let text = format!("'{}' is already in group '{}'.", self.resource_name(id), self.group(to)?.config.name);
+            return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text));
+        }
+        self.check_not_quorum_resource(id, win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, "moved to another group")?;
+        self.check_group_not_deleting(to)?;
+        let (old, new) = (self.group(from)?, self.group(to)?);
+        if old.moving.is_some() || new.moving.is_some() {
+            return Err(Refusal::new(
+                win32::ERROR_CLUSTER_GROUP_MOVING,
+                "One of the groups is moving. Wait for the move to finish.",
+            ));
+        }
+        let tree = self.dependency_tree(id, from);
+        if old.owner != new.owner {
+            self.check_can_change_node(&tree, old, new)?;
+        }
+        for member in &tree {
+            let type_name = &self.resource(*member)?.config.type_name;
+            self.check_single_instance(type_name, to, Some(*member))?;
+        }
+        // The owner may be cut off already, and then keeps running these resources for the resiliency period of the old
+        // group.
+        let is_active = tree.iter().filter_map(|member| self.resources.get(member)).any(|r| r.state.is_active());
+        let period = if is_active { self.longest_resilience(old) } else { Millis(0) };
+        if period.0 > 0 && !self.can_be_isolated(new) {
+            let text = format!(
+                "'{}' has a ResiliencyPeriod, which '{}' cannot have. Take the resource offline first.",
+                old.config.name, new.config.name
+            );
+            return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text));
+        }
+        self.record_shortened_periods(vec![(to, period)]);
+        for member in &tree {
+            let wanted = self.resources.get(member).map(|r| self.is_wanted(r));
+            if let Some(resource) = self.resources.get_mut(member) {
+                resource.group = to;
+            }
+            // Keep the resource's persistent state, whatever the new group's is.
+            self.set_persistent(*member, wanted, effects);
+        }
+        if let Some(old) = self.groups.get_mut(&from) {
+            old.resources.retain(|member| !tree.contains(member));
+        }
+        if let Some(new) = self.groups.get_mut(&to) {
+            new.resources.extend(tree);
+        }
+        self.write_group_members(from, effects);
+        self.write_group_members(to, effects);
+        effects.touch(from);
+        effects.touch(to);
+        Ok(CommandOutput::Done)
+    }
+
+    /// A resource of `group` with all that are connected to it by dependencies, in either direction.
+    fn dependency_tree(&self, id: Guid, group: Guid) -> VecSet<Guid> {
+        let mut tree = VecSet::from([id]);
+        loop {
+            let is_connected =
+                |r: &&Resource| tree.contains(&r.id) || r.config.dependencies.providers().any(|p| tree.contains(&p));
+            let more: Vec<Guid> = self
+                .resources_of(group)
+                .filter(is_connected)
+                .flat_map(|r| r.config.dependencies.providers().chain([r.id]).collect::<Vec<_>>())
+                .filter(|r| !tree.contains(r))
+                .collect();
+            if more.is_empty() {
+                return tree;
+            }
+            tree.extend(more);
+        }
+    }
+
+    /// Resources join a group on another node only if they are stopped and may be owned there (MS-CMRP 3.1.4.2.26).
+    fn check_can_change_node(&self, tree: &VecSet<Guid>, old: &Group, new: &Group) -> Result<(), Refusal> {
+        let (group, node) = (&new.config.name, self.node_name(new.owner));
+        // Only a node that is up is known to run what the state says, and nothing more.
+        if !self.owner_is_up(old.id) {
+            let text =
+                format!("The node that owns group '{}' is down. Wait for the group to fail over.", old.config.name);
+            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_AVAILABLE, text));
+        }
+        let members = || tree.iter().filter_map(|id| self.resources.get(id));
+        if let Some(running) = members().find(|r| !r.state.is_stopped()) {
+            let (name, state) = (&running.config.name, running.state.client_name());
+            let text = format!(
+                "'{name}' is {state}, and group '{group}' is on another node. Take it offline, or move one of the groups."
+            );
+            return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name));
+        }
+        if let Some(excluded) = members().find(|r| !r.can_run_on(new.owner)) {
+            let name = &excluded.config.name;
+            let reason = if excluded.has_possible_owner(new.owner) {
+                "cannot load the library"
+            } else {
+                "is not a possible owner"
+            };
+            let text = format!("Node '{node}', which owns group '{group}', {reason} of '{name}'.");
+            return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text).with_fact("Resource", name));
+        }
+        Ok(())
+    }
+
+    // ---- dependencies ----
+
+    pub(in crate::state) fn add_dependency(
+        &mut self,
+        dependent: Guid,
+        provider: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        self.check_can_depend(dependent, provider)?;
+        let expression = self.resource(dependent)?.config.dependencies.with(provider);
+        self.write_dependencies(dependent, &expression, effects)
+    }
+
+    /// CanResourceBeDependent: whether AddClusterResourceDependency would succeed (MS-CMRP 3.1.4.2.20, 3.1.4.2.22).
+    ///
+    /// # Errors
+    /// The refusal that adding the dependency would get.
+    pub fn check_can_depend(&self, dependent: Guid, provider: Guid) -> Result<(), Refusal> {
+        let resource = self.resource(dependent)?;
+        let current = &resource.config.dependencies;
+        if current.contains(provider) {
+            return Err(Refusal::new(
+                win32::ERROR_DEPENDENCY_ALREADY_EXISTS,
+                format!("'{}' already depends on '{}'.", self.resource_name(dependent), self.resource_name(provider)),
+            ));
+        }
+        self.check_expression(resource, &current.with(provider))?;
+        self.check_can_gain_providers(resource, &Expression::default().with(provider))
+    }
+
+    pub(in crate::state) fn remove_dependency(
+        &mut self,
+        dependent: Guid,
+        provider: Guid,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let (resource, provider_state) = (self.resource(dependent)?, self.resource(provider)?.state);
+        let current = &resource.config.dependencies;
+        if !current.contains(provider) {
+            return Err(Refusal::new(
+                win32::ERROR_DEPENDENCY_NOT_FOUND,
+                format!("'{}' does not depend on '{}'.", self.resource_name(dependent), self.resource_name(provider)),
+            ));
+        }
+        // MS-CMRP 3.1.4.2.21: the others of the set may all be offline.
+        let has_alternatives = current.sets().iter().any(|set| set.len() > 1 && set.contains(&provider));
+        if has_alternatives && provider_state == ResourceState::Online && !resource.state.is_stopped() {
+            let (name, provider) = (&resource.config.name, self.resource_name(provider));
+            let text =
+                format!("'{name}' is running with '{provider}' as one of several providers. Take one of them offline.");
+            return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name));
+        }
+        let expression = current.without(provider);
+        self.replace_dependencies(dependent, expression, effects)
+    }
+
+    pub(in crate::state) fn set_dependencies(
+        &mut self,
+        dependent: Guid,
+        text: &str,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let expression = Expression::parse(text, |name| {
+            self.find_resource(name).map(|r| r.id).ok_or_else(|| {
+                Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, format!("There is no resource '{name}'."))
+                    .with_fact("Resource", name)
+            })
+        })?;
+        let resource = self.resource(dependent)?;
+        self.check_expression(resource, &expression)?;
+        if !expression.sets().is_empty() {
+            self.check_can_gain_providers(resource, &expression)?;
+        }
+        self.write_dependencies(dependent, &expression, effects)
+    }
+
+    pub(super) fn replace_dependencies(
+        &mut self,
+        dependent: Guid,
+        expression: Expression,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        self.check_expression(self.resource(dependent)?, &expression)?;
+        self.write_dependencies(dependent, &expression, effects)
+    }
+
+    /// Refuses providers for the quorum resource, for one that is starting, and for an online one if none of them is
+    /// online (MS-CMRP 3.1.4.2.20, 3.1.4.2.109).
+    fn check_can_gain_providers(&self, resource: &Resource, providers: &Expression) -> Result<(), Refusal> {
+        self.check_not_quorum_resource(resource.id, win32::ERROR_DEPENDENCY_NOT_ALLOWED, "made dependent")?;
+        let is_online = |id: Guid| self.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
+        let advice = if resource.state.is_online_pending() {
+            "Wait until it is no longer pending."
+        } else if resource.state == ResourceState::Online && !providers.providers().any(is_online) {
+            "Take it offline, or bring its new dependencies online first."
+        } else {
+            return Ok(());
+        };
+        let (name, state) = (&resource.config.name, resource.state.client_name());
+        let text = format!("Resource '{name}' is {state}. {advice}");
+        Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name).with_fact("State", state))
+    }
+
+    /// Refuses providers that a resource cannot have in any state.
+    fn check_expression(&self, resource: &Resource, expression: &Expression) -> Result<(), Refusal> {
+        let (dependent, group) = (resource.id, resource.group);
+        for provider in expression.providers() {
+            self.check_not_quorum_resource(provider, win32::ERROR_DEPENDENCY_NOT_ALLOWED, "depended on")?;
+            if self.resource(provider)?.group != group || provider == dependent {
+                return Err(Refusal::new(
+                    win32::ERROR_INVALID_PARAMETER,
+                    format!(
+                        "'{}' cannot depend on '{}': they must be different resources in the same group.",
+                        resource.config.name,
+                        self.resource_name(provider)
+                    ),
+                ));
+            }
+        }
+        let existing: VecMap<Guid, Expression> =
+            self.resources_of(group).map(|r| (r.id, r.config.dependencies.clone())).collect();
+        dependency::check_dependency_graph(dependent, expression, &existing)
+    }
+
+    fn write_dependencies(
+        &mut self,
+        dependent: Guid,
+        expression: &Expression,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let group = self.resource(dependent)?.group;
+        let path = format!("Resources\\{dependent}");
+        let batch = Batch::at(&path).set_value("DependencyExpression", Value::sz(&expression.to_stored()));
+        self.try_write_hive(&batch, effects)?;
+        effects.touch(group);
+        Ok(CommandOutput::Done)
+    }
+
+    // ---- possible owners ----
+
+    pub(in crate::state) fn add_possible_owner(
+        &mut self,
+        id: Guid,
+        node: NodeId,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        self.node(node)?;
+        let resource = self.resource(id)?;
+        let is_listed = resource.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node));
+        if is_listed {
+            return Err(Refusal::new(
+                win32::ERROR_OBJECT_ALREADY_EXISTS,
+                format!("Node '{}' is already a possible owner of '{}'.", self.node_name(node), resource.config.name),
+            ));
+        }
+        let mut list = resource.config.possible_owners.clone().unwrap_or_default();
+        list.push(node);
+        self.check_type_library(&resource.config.type_name, node)?;
+        self.write_possible_owners(id, &list, effects)
+    }
+
+    pub(in crate::state) fn remove_possible_owner(
+        &mut self,
+        id: Guid,
+        node: NodeId,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        self.node(node)?;
+        let resource = self.resource(id)?;
+        self.check_not_quorum_resource(id, win32::ERROR_INVALID_OPERATION_ON_QUORUM, "excluded from a node")?;
+        let list = resource.config.possible_owners.clone().unwrap_or_else(|| self.nodes.keys().copied().collect());
+        if !list.contains(&node) {
+            return Err(Refusal::new(
+                win32::ERROR_CLUSTER_NODE_NOT_FOUND,
+                format!("Node '{}' is not a possible owner of '{}'.", self.node_name(node), resource.config.name),
+            ));
+        }
+        let owner = self.group(resource.group)?.owner;
+        if owner == node && !resource.state.is_stopped() {
+            return Err(Refusal::new(
+                win32::ERROR_INVALID_STATE,
+                format!("'{}' is running on '{}'. Move its group first.", resource.config.name, self.node_name(node)),
+            ));
+        }
+        let list: Vec<NodeId> = list.into_iter().filter(|n| *n != node).collect();
+        self.write_possible_owners(id, &list, effects)
+    }
+
+    fn write_possible_owners(
+        &mut self,
+        id: Guid,
+        list: &[NodeId],
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let path = format!("Resources\\{id}");
+        let has_all_nodes = self.nodes.keys().all(|n| list.contains(n));
+        let is_stored = self.hive.value(&path, "PossibleOwners").is_some();
+        let batch = match has_all_nodes {
+            true if !is_stored => return Ok(CommandOutput::Done),
+            true => Batch::at(&path).delete_value("PossibleOwners"),
+            false => {
+                let list = list.iter().map(ToString::to_string);
+                Batch::at(&path).set_value("PossibleOwners", Value::multi_sz(list))
+            }
+        };
+        self.try_write_hive(&batch, effects)?;
+        effects.touch(self.resource(id)?.group);
+        Ok(CommandOutput::Done)
+    }
+
+    /// An evicted node vanishes from every owner list.
+    pub(in crate::state) fn remove_node_from_owner_lists(&mut self, node: NodeId, effects: &mut Effects) {
+        let resources: Vec<(Guid, Vec<NodeId>)> = self
+            .resources
+            .values()
+            .filter_map(|r| r.config.possible_owners.clone().map(|list| (r.id, list)))
+            .filter(|(_, list)| list.contains(&node))
+            .collect();
+        for (id, list) in resources {
+            let list = list.iter().filter(|n| **n != node).map(ToString::to_string);
+            let batch = Batch::at(format!("Resources\\{id}")).set_value("PossibleOwners", Value::multi_sz(list));
+            self.write_hive(batch, effects);
+        }
+        let groups: Vec<(Guid, Vec<NodeId>)> = self
+            .groups
+            .values()
+            .filter(|g| g.config.preferred_owners.contains(&node))
+            .map(|g| (g.id, g.config.preferred_owners.clone()))
+            .collect();
+        for (id, list) in groups {
+            let list = list.iter().filter(|n| **n != node).map(ToString::to_string);
+            let batch = Batch::at(format!("Groups\\{id}")).set_value("PreferredOwners", Value::multi_sz(list));
+            self.write_hive(batch, effects);
+        }
+    }
+
+    // ---- names ----
+
+    /// Finds a resource by id or case-insensitive name. An exact match takes precedence.
+    #[must_use]
+    pub fn find_resource(&self, name: &str) -> Option<&Resource> {
+        let candidates = self.resource_names.lookup(name).filter_map(|id| self.resources.get(&id));
+        let by_name = names::find(candidates, name, |r| &r.config.name);
+        by_name.or_else(|| name.parse().ok().and_then(|id: Guid| self.resources.get(&id)))
+    }
+
+    /// Display name of a resource, or its id.
+    #[must_use]
+    pub fn resource_name(&self, id: Guid) -> String {
+        self.resources.get(&id).map_or_else(|| id.to_string(), |r| r.config.name.clone())
+    }
+
+    /// The names of a resource's type and of its library; empty when they are unknown.
+    pub(crate) fn type_and_dll_name(&self, id: Guid) -> (String, String) {
+        let Some(resource) = self.resources.get(&id) else { return Default::default() };
+        let name = resource.config.type_name.clone();
+        let library = self.types.get(&names::fold(&name)).map(|resource_type| resource_type.config.dll_name.clone());
+        (name, library.unwrap_or_default())
+    }
+
+    pub(super) fn check_resource_name_free(&self, name: &str, except: Option<Guid>) -> Result<(), Refusal> {
+        let taken = self.resource_names.lookup(name).chain(name.parse().ok()).find(|id| Some(*id) != except);
+        match taken.and_then(|id| self.resources.get(&id)) {
+            Some(other) => Err(Refusal::new(
+                win32::ERROR_OBJECT_ALREADY_EXISTS,
+                format!("There is already a resource '{}'. Choose another name.", other.config.name),
+            )
+            .with_fact("Resource", &other.config.name)),
+            None => Ok(()),
+        }
+    }
+
+    /// Rewrites a group's `Contains` value in the registry.
+    fn write_group_members(&mut self, group: Guid, effects: &mut Effects) {
+        let Some(members) = self.groups.get(&group).map(|group| &group.resources) else { return };
+        self.write_hive(set_group_members(Batch::at(""), group, members), effects);
+    }
+}
+
+/// Adds the write of a group's `Contains` value to `batch`.
+fn set_group_members(batch: Batch, group: Guid, members: &VecSet<Guid>) -> Batch {
+    let list = Value::multi_sz(members.iter().map(ToString::to_string));
+    batch.create_key(format!("Groups\\{group}")).set_value("Contains", list)
+}
+
+impl Resource {
+    pub(super) fn new(id: Guid, group: Guid, config: ResourceConfig, at: Time) -> Resource {
+        Resource {
+            id,
+            group,
+            config: config.into(),
+            spec: None,
+            is_storage: false,
+            state: ResourceState::Offline,
+            generation: 0,
+            checkpoint: 0,
+            since: at,
+            failures: VecDeque::new(),
+            restart_at: None,
+            declined_since: None,
+            offline_retry_at: None,
+            retry_at: None,
+            failing: None,
+            last_cause: None,
+            has_embedded_failure: false,
+            locked: None,
+            cancelled: 0,
+            library_errors: VecMap::new(),
+            options: None,
+            details: None,
+        }
+    }
+}

@@ -1,0 +1,224 @@
+//! What one command changed, as data: for notification ports and for resource libraries.
+//!
+//! Each command yields an [`Update`], even if several share a log entry, so a change that the next command reverts is
+//! still reported. The before and after states share everything unchanged, and only the rest is compared. A node
+//! restored from a snapshot gets one update for everything it missed.
+
+use std::sync::Arc;
+
+use clusreg::{Difference, VecMap};
+use wolfden_api::object::{Object, folder};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, names};
+
+use super::model::cluster_state::{ClusterState, DrainStatus, ResourceState};
+use super::model::group_state::GroupState;
+use crate::{Change, Notice};
+
+/// The kinds of objects that have a folder in the registry.
+const KINDS: [Kind; 8] = [
+    Kind::Node,
+    Kind::Group,
+    Kind::Resource,
+    Kind::ResourceType,
+    Kind::Network,
+    Kind::NetInterface,
+    Kind::GroupSet,
+    Kind::AffinityRule,
+];
+
+/// The cluster before and after a command.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Update {
+    /// Where to look up what was deleted or replaced.
+    pub before: Arc<ClusterState>,
+    /// Includes what policy did because of the command.
+    pub after: Arc<ClusterState>,
+    /// The states that resources entered on the way, in order.
+    transitions: Vec<(Guid, ResourceState)>,
+}
+
+/// How an object changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Delta {
+    /// It is new; its initial properties get no delta.
+    Added,
+    Deleted,
+    /// The cluster or a resource was renamed. [`Delta::Properties`] follows.
+    Renamed,
+    /// Common properties, the name among them.
+    Properties,
+    /// Values of its key `Parameters`.
+    PrivateProperties,
+    /// A resource left the first state for the second.
+    ResourceState(ResourceState, ResourceState),
+    /// A group entered this state.
+    GroupState(GroupState),
+    /// A node joined, left, was paused or resumed.
+    NodeState,
+    /// The drain of a node is complete.
+    Drained,
+    /// A group is on another node.
+    Owner,
+    /// A resource is in another group.
+    Group,
+    /// Preferred owners of a group, possible owners of a resource.
+    Owners,
+    /// The providers of a resource.
+    Dependencies,
+    /// Cluster-wide: something that determines network and interface states.
+    Links,
+    /// Of the cluster: the quorum resource, its path or size.
+    Quorum,
+    /// Of the cluster: its functional level, and whether that was raised.
+    Level(bool),
+    /// Of a resource type: a library has raised [`ClusterState::type_notification`].
+    TypeNotification,
+}
+
+type Deltas = Vec<(Object, Delta)>;
+
+impl Update {
+    /// `notices` are those logged between the two states.
+    pub(crate) fn new(before: Arc<ClusterState>, after: Arc<ClusterState>, notices: &[Notice]) -> Update {
+        let transition = |notice: &Notice| {
+            let Some(Change::Resource { resource, to, .. }) = notice.change else { return None };
+            Some((resource, to))
+        };
+        Update { before, after, transitions: notices.iter().filter_map(transition).collect() }
+    }
+
+    /// Every change: new objects first, then states in the order in which they were entered, deleted objects last.
+    #[must_use]
+    pub fn deltas(&self) -> Vec<(Object, Delta)> {
+        let (mut added, mut changed, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        self.push_state_deltas(&mut changed);
+        self.push_object_deltas(&mut changed);
+        for difference in self.before.hive.diff(&self.after.hive) {
+            let (Difference::Put { path } | Difference::Removed { path }) = &difference;
+            let Some((object, delta)) = classify_key(path) else { continue };
+            let is_own_key = delta == Delta::Properties;
+            let differs = || !self.before.hive.values(path).diff(self.after.hive.values(path)).is_empty();
+            match (self.before.name_of(&object).is_ok(), self.after.name_of(&object).is_ok()) {
+                (true, true) if differs() => changed.push((object, delta)),
+                (false, true) if is_own_key => added.push((object, Delta::Added)),
+                (true, false) if is_own_key => deleted.push((object, Delta::Deleted)),
+                _ => {}
+            }
+        }
+        added.append(&mut changed);
+        added.append(&mut deleted);
+        added
+    }
+
+    /// The states of resources, each followed by the state that it gives their group.
+    fn push_state_deltas(&self, deltas: &mut Deltas) {
+        let (before, after) = (&*self.before, &*self.after);
+        let mut resources: VecMap<Guid, ResourceState> = VecMap::new();
+        let mut groups: VecMap<Guid, GroupState> = VecMap::new();
+        let mut enter_group = |id: Guid, state: GroupState, deltas: &mut Deltas| {
+            if groups.insert(id, state).unwrap_or_else(|| before.group_state(id)) != state {
+                deltas.push((Object::Group(id), Delta::GroupState(state)));
+            }
+        };
+        let initial_state =
+            |id: &Guid| before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state);
+        // A snapshot has no transitions, only their results.
+        let final_states =
+            before.resources.diff(&after.resources).into_iter().filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
+        for (id, to) in self.transitions.iter().copied().chain(final_states) {
+            let from = resources.insert(id, to).unwrap_or_else(|| initial_state(&id));
+            let group = [after, before]
+                .into_iter()
+                .find_map(|state| Some((state, state.groups.get(&state.resources.get(&id)?.group)?)));
+            let Some((state, group)) = group.filter(|_| from != to) else { continue };
+            deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
+            if !self.transitions.is_empty() {
+                let current = |id: &Guid| resources.get(id).copied().unwrap_or_else(|| initial_state(id));
+                let members = state.with_top_level(group.id).map(|(r, is_top_level)| (current(&r.id), is_top_level));
+                enter_group(group.id, GroupState::from_resources(members), deltas);
+            } else {
+                enter_group(group.id, after.group_state(group.id), deltas);
+            }
+        }
+        let changed = before.groups.diff(&after.groups).into_iter().filter_map(|(_, new)| Some(new?.id));
+        // Dependencies decide which resources are top-level.
+        let with_new_dependencies = before.resources.diff(&after.resources).into_iter().filter_map(|(old, new)| {
+            let (old, new) = old.zip(new)?;
+            (old.config.dependencies != new.config.dependencies).then_some(new.group)
+        });
+        for group in changed.chain(with_new_dependencies) {
+            enter_group(group, after.group_state(group), deltas);
+        }
+    }
+
+    /// Adds the deltas of existing objects that mean more than a changed property.
+    fn push_object_deltas(&self, deltas: &mut Deltas) {
+        let (before, after) = (&*self.before, &*self.after);
+        let mut push = |object: Object, candidates: &[(Delta, bool)]| {
+            deltas.extend(
+                candidates.iter().filter(|(_, has_changed)| *has_changed).map(|(delta, _)| (object.clone(), *delta)),
+            );
+        };
+        let mut links = before.lost_links != after.lost_links || before.disconnected != after.disconnected;
+        for pair in before.nodes.diff(&after.nodes) {
+            let (Some(old), Some(new)) = pair else { continue };
+            links |= old.state != new.state;
+            let candidates = [
+                (Delta::NodeState, (old.state, old.paused) != (new.state, new.paused)),
+                (Delta::Drained, old.drain != new.drain && new.drain == DrainStatus::Completed),
+            ];
+            push(Object::Node(new.id), &candidates);
+        }
+        for pair in before.groups.diff(&after.groups) {
+            let (Some(old), Some(new)) = pair else { continue };
+            let candidates = [
+                (Delta::Owner, old.owner != new.owner),
+                (Delta::Owners, old.config.preferred_owners != new.config.preferred_owners),
+            ];
+            push(Object::Group(new.id), &candidates);
+        }
+        for pair in before.resources.diff(&after.resources) {
+            let (Some(old), Some(new)) = pair else { continue };
+            let candidates = [
+                (Delta::Renamed, old.config.name != new.config.name),
+                (Delta::Group, old.group != new.group),
+                (Delta::Owners, old.config.possible_owners != new.config.possible_owners),
+                (Delta::Dependencies, old.config.dependencies != new.config.dependencies),
+                (Delta::Properties, old.details != new.details),
+            ];
+            push(Object::Resource(new.id), &candidates);
+        }
+        if let Some(raised) = &after.type_notification {
+            let is_new = before.type_notification.as_ref().is_none_or(|old| old.number != raised.number);
+            push(Object::ResourceType(raised.type_name.clone()), &[(Delta::TypeNotification, is_new)]);
+        }
+        let level = |state: &ClusterState| state.hive.dword("", "ClusterFunctionalLevel");
+        let (old, new) = (level(before), level(after));
+        let candidates = [
+            (Delta::Renamed, before.config.name != after.config.name),
+            (
+                Delta::Links,
+                links || !Arc::ptr_eq(&before.config, &after.config) && before.config.networks != after.config.networks,
+            ),
+            (Delta::Level(new > old), old != new),
+        ];
+        push(Object::Cluster, &candidates);
+    }
+}
+
+/// The object that a registry key belongs to, and the delta that a change of its values means.
+fn classify_key(path: &str) -> Option<(Object, Delta)> {
+    let same = names::same;
+    let mut names = path.splitn(3, '\\');
+    let (top, id, subpath) = (names.next()?, names.next(), names.next());
+    let Some(id) = id else {
+        let cluster_keys =
+            [("", Delta::Properties), ("Parameters", Delta::PrivateProperties), ("Quorum", Delta::Quorum)];
+        return cluster_keys.into_iter().find(|(name, _)| same(top, name)).map(|(_, delta)| (Object::Cluster, delta));
+    };
+    let kind = KINDS.into_iter().find(|kind| same(top, folder(*kind)))?;
+    let delta =
+        subpath.map_or(Some(Delta::Properties), |name| same(name, "Parameters").then_some(Delta::PrivateProperties));
+    Object::from_id(kind, id).zip(delta)
+}

@@ -1,0 +1,81 @@
+//! What one entry of the log did besides changing the state: the notices it made and the groups it touched.
+
+use clusreg::VecSet;
+use wolfden_api::{Guid, Level, Time};
+
+use crate::{Component, Notice, NoticePosition, Subject};
+
+/// The time and index of the entry being applied, and the notices and touched groups collected so far.
+#[derive(Clone, Debug)]
+pub(super) struct Effects {
+    pub(super) at: Time,
+    pub(super) index: u64,
+    pub(super) notices: Vec<Notice>,
+    /// Groups that still have to be reconciled.
+    pub(super) touched: VecSet<Guid>,
+    /// Groups that were touched and have been reconciled since.
+    pub(super) settled: VecSet<Guid>,
+    /// A resource has stopped, or capacity settings have changed, so waiting groups may be able to start.
+    pub(super) freed_capacity: bool,
+}
+
+impl Effects {
+    pub(super) fn new(index: u64, at: Time) -> Effects {
+        Effects {
+            at,
+            index,
+            notices: Vec::new(),
+            touched: VecSet::new(),
+            settled: VecSet::new(),
+            freed_capacity: false,
+        }
+    }
+
+    pub(super) fn touch(&mut self, group: Guid) {
+        self.touched.insert(group);
+    }
+
+    /// Adds a notice and returns it, so that the caller can add reasons.
+    pub(super) fn log(
+        &mut self,
+        level: Level,
+        component: Component,
+        subject: Option<Subject>,
+        text: impl Into<String>,
+    ) -> &mut Notice {
+        self.add(Notice { subject, ..Notice::new(self.at, level, component, text.into()) })
+    }
+
+    /// Raises an event of the message table.
+    pub(super) fn log_event<const ID: u32>(&mut self, parameters: &[&str]) -> &mut Notice {
+        self.add(Notice::from_event::<ID>(self.at, parameters))
+    }
+
+    fn add(&mut self, notice: Notice) -> &mut Notice {
+        let number = u32::try_from(self.notices.len()).unwrap_or(u32::MAX);
+        self.notices.push(Notice { position: Some(NoticePosition { index: self.index, number }), ..notice });
+        let last = self.notices.len() - 1;
+        &mut self.notices[last]
+    }
+
+    /// Adds a notice about a resource.
+    pub(super) fn log_resource(&mut self, level: Level, name: &str, text: impl Into<String>) -> &mut Notice {
+        self.log(level, Component::Rcm, Some(Subject::Resource(name.to_owned())), text)
+    }
+
+    /// Adds a notice about a group.
+    pub(super) fn log_group(&mut self, level: Level, name: &str, text: impl Into<String>) -> &mut Notice {
+        self.log(level, Component::Rcm, Some(Subject::Group(name.to_owned())), text)
+    }
+
+    /// Adds a notice about a node.
+    pub(super) fn log_node(
+        &mut self,
+        level: Level,
+        component: Component,
+        name: &str,
+        text: impl Into<String>,
+    ) -> &mut Notice {
+        self.log(level, component, Some(Subject::Node(name.to_owned())), text)
+    }
+}

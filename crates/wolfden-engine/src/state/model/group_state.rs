@@ -1,0 +1,86 @@
+//! The state of a group: computed from its resources, never stored (reference 2.3, MS-CMRP 3.1.4.2.46).
+
+use clusreg::VecSet;
+use serde::{Deserialize, Serialize};
+use wolfden_api::Guid;
+
+use super::cluster_state::{ClusterState, Resource, ResourceState};
+
+/// CLUSTER_GROUP_STATE.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum GroupState {
+    /// 0: all top-level resources are online.
+    Online,
+    /// 1: all top-level resources are offline, or there are no resources.
+    Offline,
+    /// 2: one is failed.
+    Failed,
+    /// 3: some top-level resources are online.
+    PartialOnline,
+    /// 4: one is pending.
+    Pending,
+}
+
+impl GroupState {
+    /// The name that clients see.
+    #[must_use]
+    pub fn as_str(self) -> &'static str {
+        match self {
+            GroupState::Online => "Online",
+            GroupState::Offline => "Offline",
+            GroupState::Failed => "Failed",
+            GroupState::PartialOnline => "PartialOnline",
+            GroupState::Pending => "Pending",
+        }
+    }
+
+    /// The state of a group with these resources, each given by its state and by whether it is top-level. Any failed
+    /// resource makes it failed, and else any pending one pending; beyond that only the top-level ones count.
+    #[must_use]
+    pub fn from_resources(resources: impl IntoIterator<Item = (ResourceState, bool)>) -> GroupState {
+        let (mut total, mut online, mut failed, mut pending) = (0, 0, 0, 0);
+        for (state, is_top_level) in resources {
+            total += u32::from(is_top_level);
+            match state {
+                ResourceState::Online => online += u32::from(is_top_level),
+                ResourceState::Failed => failed += 1,
+                ResourceState::Offline => {}
+                ResourceState::WaitingToComeOnline
+                | ResourceState::OnlineCallIssued
+                | ResourceState::OnlinePending
+                | ResourceState::WaitingToGoOffline
+                | ResourceState::OfflineCallIssued
+                | ResourceState::OfflinePending
+                | ResourceState::Terminating
+                | ResourceState::DelayRestartingResource => pending += 1,
+            }
+        }
+        match () {
+            () if failed > 0 => GroupState::Failed,
+            () if pending > 0 => GroupState::Pending,
+            () if online == 0 => GroupState::Offline,
+            () if online < total => GroupState::PartialOnline,
+            () => GroupState::Online,
+        }
+    }
+}
+
+impl ClusterState {
+    /// The state of a group.
+    #[must_use]
+    pub fn group_state(&self, group: Guid) -> GroupState {
+        GroupState::from_resources(self.with_top_level(group).map(|(r, is_top_level)| (r.state, is_top_level)))
+    }
+
+    /// The resources of a group, each with whether it is *top-level*: no resource depends on it.
+    pub fn with_top_level(&self, group: Guid) -> impl Iterator<Item = (&Resource, bool)> {
+        let providers: VecSet<Guid> =
+            self.resources_of(group).flat_map(|r| r.config.dependencies.providers()).collect();
+        self.resources_of(group).map(move |resource| (resource, !providers.contains(&resource.id)))
+    }
+
+    /// The resources of a group that no resource depends on.
+    pub fn top_level_resources(&self, group: Guid) -> impl Iterator<Item = &Resource> {
+        self.with_top_level(group).filter(|(_, is_top_level)| *is_top_level).map(|(resource, _)| resource)
+    }
+}

@@ -1,0 +1,441 @@
+//! The networks of the cluster, and the interface that each node has on each of them (reference 06: `Networks`,
+//! `NetworkInterfaces`).
+//!
+//! A cluster begins with one network. A node with several addresses reports them at startup; each belongs to its
+//! subnet's network, which is created if needed. Nodes may lie in different subnets, and then reach each other by
+//! cross-subnet routes. Administrators set each network's name, `Role` and order (by priority,
+//! then `Metric`). Ids are derived from the cluster id, so every replica generates the same ones. For connectivity, see
+//! `network_health`.
+
+use std::fmt;
+use std::str::FromStr;
+
+use clusreg::{Hive, VecMap};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Level, NodeId, Refusal, names};
+
+use crate::Component;
+use crate::state::command::CommandOutput;
+use crate::state::effects::Effects;
+use crate::state::limits;
+use crate::state::model::cluster_state::ClusterState;
+use crate::state::properties::{self, common};
+
+/// What the first network of a cluster is called.
+pub const FIRST_NETWORK: &str = "Cluster Network 1";
+/// Role InternalAndClient (reference 02, network role).
+const INTERNAL_AND_CLIENT: u32 = 3;
+/// The bit of the role by which the nodes themselves use a network.
+const INTERNAL: u32 = 1;
+/// The bit of the role by which clients use a network.
+const CLIENT: u32 = 2;
+/// Automatic metrics: for a cluster-only network, which is preferred, and for one that clients use too.
+const AUTO_METRICS: [u32; 2] = [1_000, 10_000];
+
+/// A network, as the nodes use it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Network {
+    pub id: Guid,
+    pub name: String,
+    /// Property Role: 0 none, 1 nodes, 2 clients, 3 both.
+    pub role: u32,
+    /// Its address and mask; `None` until a node reports them.
+    pub subnet: Option<Subnet>,
+    /// Its interfaces, by node.
+    pub interfaces: VecMap<NodeId, Interface>,
+}
+
+/// The interface of a node on a network.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Interface {
+    pub name: String,
+    /// The address of the node there.
+    pub address: String,
+}
+
+impl Network {
+    /// Whether the nodes use this network to communicate with each other.
+    #[must_use]
+    pub fn is_internal(&self) -> bool {
+        self.role & INTERNAL != 0
+    }
+
+    /// Whether its role admits clients, and with them address resources.
+    #[must_use]
+    pub fn is_open_to_clients(&self) -> bool {
+        self.role & CLIENT != 0
+    }
+
+    /// Whether the node has an interface on this network.
+    #[must_use]
+    pub fn has_node(&self, node: NodeId) -> bool {
+        self.interfaces.contains_key(&node)
+    }
+}
+
+/// A way from one node to another: from its interface on `local` to the other's on `remote`. The two are the same
+/// network, unless the route crosses subnets.
+#[derive(Clone, Copy, Debug)]
+pub struct Route<'a> {
+    pub local: &'a Network,
+    pub remote: &'a Network,
+}
+
+/// A network of a cluster that is built from a description.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NetworkSpec {
+    pub name: String,
+    pub subnet: Option<Subnet>,
+    /// The nodes that have an interface on it.
+    pub nodes: Vec<NodeId>,
+}
+
+/// A network's address range: a prefix and its length.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Subnet {
+    address: u32,
+    mask: u32,
+}
+
+impl Subnet {
+    /// All loopback addresses: the default subnet of a network.
+    pub const LOOPBACK: Subnet = Subnet { address: 0x7F00_0000, mask: 0xFF00_0000 };
+
+    /// Reads `127.1.0.1/16`: the subnet, and the address without the length.
+    fn parse_cidr(text: &str) -> Option<(Subnet, &str)> {
+        let (address, length) = text.split_once('/')?;
+        let length: u32 = length.parse().ok().filter(|length| (1..=32).contains(length))?;
+        let mask = u32::MAX << (32 - length);
+        Some((Subnet { address: parse_ipv4(address)? & mask, mask }, address))
+    }
+
+    /// Whether the subnet contains this dotted IPv4 address.
+    #[must_use]
+    pub fn contains(&self, address: &str) -> bool {
+        parse_ipv4(address).is_some_and(|address| address & self.mask == self.address)
+    }
+
+    /// Property Address.
+    #[must_use]
+    pub fn address(&self) -> String {
+        format_ipv4(self.address)
+    }
+
+    /// Property AddressMask.
+    #[must_use]
+    pub fn mask(&self) -> String {
+        format_ipv4(self.mask)
+    }
+
+    /// The length of the subnet prefix, in bits.
+    #[must_use]
+    pub fn prefix_length(&self) -> u32 {
+        self.mask.count_ones()
+    }
+}
+
+/// A text is no subnet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("specify an IPv4 address and prefix length, such as 10.0.1.0/24")]
+pub struct ParseSubnetError;
+
+/// Reads `10.0.1.0/24`.
+impl FromStr for Subnet {
+    type Err = ParseSubnetError;
+
+    fn from_str(text: &str) -> Result<Subnet, ParseSubnetError> {
+        Subnet::parse_cidr(text).map(|(subnet, _)| subnet).ok_or(ParseSubnetError)
+    }
+}
+
+/// Writes `10.0.1.0/24`.
+impl fmt::Display for Subnet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.address(), self.prefix_length())
+    }
+}
+
+fn parse_ipv4(address: &str) -> Option<u32> {
+    let parts: Option<Vec<u8>> = address.split('.').map(|part| part.parse().ok()).collect();
+    <[u8; 4]>::try_from(parts?).ok().map(u32::from_be_bytes)
+}
+
+fn format_ipv4(address: u32) -> String {
+    address.to_be_bytes().map(|part| part.to_string()).join(".")
+}
+
+/// The networks in the order in which they are used.
+pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
+    let folder = |name| hive.key(name).into_iter().flat_map(|key: clusreg::Key<'_>| key.subkeys().collect::<Vec<_>>());
+    let mut interfaces: VecMap<Guid, VecMap<NodeId, Interface>> = VecMap::new();
+    for key in folder("NetworkInterfaces") {
+        let text = |name: &str| key.value(name).and_then(Value::as_sz);
+        let node = text("Node").and_then(|id| id.parse().ok()).map(NodeId);
+        let network = text("Network").and_then(|id| id.parse().ok());
+        if let (Some(node), Some(network)) = (node, network) {
+            let interface =
+                Interface { name: text("Name").unwrap_or_default(), address: text("Address").unwrap_or_default() };
+            interfaces.entry(network).or_default().insert(node, interface);
+        }
+    }
+    let network = |key: clusreg::Key<'_>| {
+        let (id, values): (Guid, _) = (key.name().parse().ok()?, key.values_by_name());
+        let text = |name: &str| values.sz(name);
+        let address_value = |name: &str| parse_ipv4(&text(name)?);
+        let role = properties::dword(properties::windows_version(hive), values, Kind::Network, common::network::ROLE);
+        let is_automatic =
+            values.value(common::network::METRIC).is_none() || values.dword(common::network::AUTO_METRIC) == Some(1);
+        let metric = match is_automatic {
+            true => AUTO_METRICS[usize::from(role & CLIENT != 0)],
+            false => {
+                properties::dword(properties::windows_version(hive), values, Kind::Network, common::network::METRIC)
+            }
+        };
+        let network = Network {
+            id,
+            name: text("Name").unwrap_or_else(|| key.name().to_owned()),
+            role,
+            subnet: address_value("Address")
+                .zip(address_value(common::network::ADDRESS_MASK))
+                .map(|(address, mask)| Subnet { address, mask }),
+            interfaces: interfaces.remove(&id).unwrap_or_default(),
+        };
+        Some(((values.dword("Priority").unwrap_or(u32::MAX), metric), network))
+    };
+    let mut networks: Vec<_> = folder("Networks").filter_map(network).collect();
+    networks.sort_by_key(|(order, network)| (*order, network.name.clone()));
+    networks.into_iter().map(|(_, network)| network).collect()
+}
+
+/// The id of the network with this number, from 0.
+fn network_id(cluster: Guid, number: u32) -> Guid {
+    Guid(cluster.0 ^ (1 << 48) ^ (u128::from(number) << 40))
+}
+
+fn interface_id(cluster: Guid, node: NodeId, number: u32) -> Guid {
+    Guid(cluster.0 ^ (u128::from(node.0) << 32) ^ (1 << 49) ^ (u128::from(number) << 40))
+}
+
+/// The key of the first network, for a new cluster. `role`: DefaultNetworkRole, if that is given.
+pub(in crate::state) fn create_network(batch: Batch, cluster: Guid, role: Option<u32>) -> Batch {
+    batch
+        .create_key(format!("Networks\\{}", network_id(cluster, 0)))
+        .set_value("Name", Value::sz(FIRST_NETWORK))
+        .set_value(common::network::ROLE, Value::dword(role.unwrap_or(INTERNAL_AND_CLIENT)))
+}
+
+/// The key of a node's interface on the first network. `address` is where the node is reached, perhaps with a port.
+pub(in crate::state) fn create_interface(
+    batch: Batch,
+    cluster: Guid,
+    node: NodeId,
+    name: &str,
+    address: &str,
+) -> Batch {
+    add_interface_key(batch, cluster, node, 0, name, host_of(address))
+}
+
+/// An address without its port.
+fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
+}
+
+fn add_interface_key(batch: Batch, cluster: Guid, node: NodeId, number: u32, name: &str, address: &str) -> Batch {
+    let name = match number {
+        0 => format!("{name} - Ethernet"),
+        _ => format!("{name} - Ethernet {}", number + 1),
+    };
+    batch
+        .create_key(format!("NetworkInterfaces\\{}", interface_id(cluster, node, number)))
+        .set_value("Name", Value::sz(&name))
+        .set_value("Node", Value::sz(&node.to_string()))
+        .set_value("Network", Value::sz(&network_id(cluster, number).to_string()))
+        .set_value("Address", Value::sz(address))
+}
+
+/// Writes the subnet into the key of a network, which is the batch's current one.
+fn set_subnet(batch: Batch, subnet: Subnet) -> Batch {
+    batch
+        .set_value("Address", Value::sz(&subnet.address()))
+        .set_value(common::network::ADDRESS_MASK, Value::sz(&subnet.mask()))
+}
+
+/// Moves the network and interface keys to the ids derived from a new cluster id.
+pub(in crate::state) fn rekey_for_cluster(mut batch: Batch, hive: &Hive, old: Guid, new: Guid) -> Batch {
+    let rekey = |id: &str| {
+        let id: Guid = id.parse().ok()?;
+        // Derived ids differ from the cluster id only in the low 50 bits.
+        ((id.0 ^ old.0) >> 50 == 0).then(|| Guid(id.0 ^ old.0 ^ new.0).to_string())
+    };
+    for folder in ["Networks", "NetworkInterfaces"] {
+        for key in hive.key(folder).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>()) {
+            let Some(id) = rekey(key.name()) else { continue };
+            batch = batch.create_key(format!("{folder}\\{id}"));
+            for (name, value) in key.values() {
+                let network = value.as_sz().filter(|_| names::same(name, "Network"));
+                let moved = network.and_then(|network| rekey(&network)).map(|network| Value::sz(&network));
+                batch = batch.set_value(name, moved.unwrap_or_else(|| value.clone()));
+            }
+            batch = batch.delete_tree(key.path());
+        }
+    }
+    batch
+}
+
+/// Deletes the keys of a node's interfaces.
+pub(super) fn delete_interfaces(batch: Batch, hive: &Hive, node: NodeId) -> Batch {
+    delete_interfaces_except(batch, hive, node, &[])
+}
+
+/// Deletes the keys of a node's interfaces, but for those with these ids.
+fn delete_interfaces_except(mut batch: Batch, hive: &Hive, node: NodeId, kept: &[Guid]) -> Batch {
+    for key in hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>()) {
+        let is_kept = key.name().parse().is_ok_and(|id| kept.contains(&id));
+        if !is_kept && key.value("Node").and_then(Value::as_sz).is_some_and(|id| id == node.to_string()) {
+            batch = batch.delete_tree(key.path());
+        }
+    }
+    batch
+}
+
+impl ClusterState {
+    /// The routes from one node to another, best first: one on each network that both have, whatever its role. Then the
+    /// cross-subnet ones: the networks that only one of the two has are paired in order, those for the cluster alone
+    /// and those for clients too each among themselves. So a network is part of one route at most.
+    pub fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {
+        let networks = &self.config.networks;
+        let common = networks.iter().filter(move |network| network.has_node(from) && network.has_node(to));
+        let only_of = move |node: NodeId, other: NodeId, role: u32| {
+            networks
+                .iter()
+                .filter(move |network| network.role == role && network.has_node(node) && !network.has_node(other))
+        };
+        let pairs = move |role| only_of(from, to, role).zip(only_of(to, from, role));
+        let crossing = [INTERNAL, INTERNAL_AND_CLIENT].into_iter().flat_map(pairs);
+        common.map(|network| (network, network)).chain(crossing).map(|(local, remote)| Route { local, remote })
+    }
+
+    /// Gives a newly formed cluster these networks in place of its first one. For the initial state of a simulation,
+    /// whose nodes report no addresses.
+    ///
+    /// # Errors
+    /// When the registry cannot hold them.
+    pub fn describe_networks(&mut self, networks: &[NetworkSpec]) -> Result<(), Refusal> {
+        let (cluster, effects) = (self.config.id, Effects::new(self.applied, self.at));
+        let without_interfaces =
+            self.nodes.keys().fold(Batch::at(""), |batch, node| delete_interfaces(batch, &self.hive, *node));
+        self.try_write_hive(&without_interfaces, &effects)?;
+        for (number, network) in (0..).zip(networks) {
+            let key = Object::Network(network_id(cluster, number)).key();
+            let mut batch = Batch::at("").create_key(key).set_value("Name", Value::sz(&network.name));
+            if let Some(subnet) = network.subnet {
+                batch = set_subnet(batch, subnet);
+            }
+            for node in &network.nodes {
+                let config = &self.node(*node)?.config;
+                batch = add_interface_key(batch, cluster, *node, number, &config.name, &config.address);
+            }
+            self.try_write_hive(&batch, &effects)?;
+        }
+        Ok(())
+    }
+
+    /// The names of a node's interface and its network, preferring the first network that the cluster uses.
+    pub(crate) fn primary_interface(&self, node: NodeId) -> Option<(String, String)> {
+        let attached = || self.config.networks.iter().filter(|network| network.interfaces.contains_key(&node));
+        let network = attached().find(|network| network.is_internal()).or_else(|| attached().next())?;
+        Some((network.interfaces[&node].name.clone(), network.name.clone()))
+    }
+
+    /// Moves a node's interface to the address at which it listens now. Only where subnets are unknown: a node on
+    /// several networks reports its interfaces itself.
+    pub(super) fn readdress_interface(&mut self, node: NodeId, address: &str, effects: &mut Effects) {
+        let [network] = &self.config.networks[..] else { return };
+        let (host, key) = (host_of(address), format!("NetworkInterfaces\\{}", interface_id(self.config.id, node, 0)));
+        if network.subnet.is_none() && self.hive.sz(&key, "Address").is_some_and(|recorded| recorded != host) {
+            self.write_hive(Batch::at(key).set_value("Address", Value::sz(host)), effects);
+        }
+    }
+
+    /// Whether the state already records exactly these addresses, and their subnets, for the node.
+    pub(crate) fn has_interfaces(&self, node: NodeId, addresses: &[String]) -> bool {
+        let recorded = self.config.networks.iter().filter(|network| network.has_node(node)).count();
+        recorded == addresses.len()
+            && addresses.iter().all(|text| {
+                Subnet::parse_cidr(text).is_some_and(|(subnet, address)| {
+                    let network = self.config.networks.iter().find(|network| network.subnet == Some(subnet));
+                    network
+                        .and_then(|network| network.interfaces.get(&node))
+                        .is_some_and(|interface| interface.address == address)
+                })
+            })
+    }
+
+    /// Records a node's addresses, one per subnet, and creates any missing networks. The node leaves all other networks.
+    pub(in crate::state) fn set_interfaces(
+        &mut self,
+        id: NodeId,
+        addresses: &[String],
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let name = self.node(id)?.config.name.clone();
+        let invalid = |text: &str, reason: &str| {
+            let text = format!("Node '{name}' cannot have the address '{text}': {reason}.");
+            Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", &name)
+        };
+        let mut parsed: Vec<(Subnet, &str)> = Vec::new();
+        for text in addresses {
+            let entry =
+                Subnet::parse_cidr(text).ok_or_else(|| invalid(text, "expected an address such as 127.1.0.1/16"))?;
+            if parsed.iter().any(|(subnet, _)| *subnet == entry.0) {
+                return Err(invalid(text, "it already has an address in the same subnet"));
+            }
+            parsed.push(entry);
+        }
+        let mut kept = Vec::new();
+        for (subnet, address) in parsed {
+            let number = self.network_number_for(subnet).ok_or_else(|| {
+                invalid(address, &format!("the cluster has {} networks, which is the limit", limits::NETWORKS))
+            })?;
+            let cluster = self.config.id;
+            let key = Object::Network(network_id(cluster, number)).key();
+            let mut batch = Batch::at("");
+            if self.hive.key(&key).is_none() {
+                let role = properties::dword(
+                    self.config.windows,
+                    self.hive.values(""),
+                    Kind::Cluster,
+                    common::cluster::DEFAULT_NETWORK_ROLE,
+                );
+                let network = format!("Cluster Network {}", number + 1);
+                batch = batch
+                    .create_key(&key)
+                    .set_value("Name", Value::sz(&network))
+                    .set_value(common::network::ROLE, Value::dword(role));
+                let text = format!("'{network}' was found: {subnet}.");
+                effects.log(Level::Information, Component::Node, None, text);
+            }
+            batch = set_subnet(batch.create_key(&key), subnet);
+            self.write_hive(add_interface_key(batch, cluster, id, number, &name, address), effects);
+            kept.push(interface_id(cluster, id, number));
+        }
+        self.write_hive(delete_interfaces_except(Batch::at(""), &self.hive, id, &kept), effects);
+        self.on_usable_networks_changed(effects);
+        Ok(CommandOutput::Done)
+    }
+
+    /// The number of the network with this subnet; otherwise the first number whose network has no subnet yet or does
+    /// not exist.
+    fn network_number_for(&self, subnet: Subnet) -> Option<u32> {
+        let find = |number: &u32| {
+            let id = network_id(self.config.id, *number);
+            self.config.networks.iter().find(|network| network.id == id)
+        };
+        let numbers = || 0..limits::NETWORKS;
+        let existing = numbers().find(|number| find(number).is_some_and(|network| network.subnet == Some(subnet)));
+        existing.or_else(|| numbers().find(|number| find(number).is_none_or(|network| network.subnet.is_none())))
+    }
+}

@@ -1,0 +1,486 @@
+//! Replicated quorum state: the model, the quorum resource, the current voters and the witness host (reference 7.4 to
+//! 7.6).
+//!
+//! The configuration is stored in the hive: `Quorum\Resource`, `Quorum\Path`, `Quorum\MaxQuorumLogSize` (whose special
+//! sizes encode the model), `NodeWeight` of each node, `DynamicQuorum`, `LowerQuorumPriorityNodeID`. The current voters
+//! are those of the replicated log itself, as of the last entry applied: DynamicWeight is derived from that set, so the
+//! two can never differ. The leader changes it, one vote at a time, towards what the rules of [`quorum`](crate::quorum)
+//! require.
+
+use clusreg::{VecMap, VecSet};
+use serde::{Deserialize, Serialize};
+use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, Level, NodeId, Refusal, Time, Witness, names};
+
+use crate::quorum::{LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, NodeVote, Votes, WitnessVote};
+use crate::replica::{VoterId, Voters};
+use crate::state::command::CommandOutput;
+use crate::state::effects::Effects;
+use crate::state::model::cluster_state::{ClusterState, Node, NodeState, ResourceState};
+use crate::state::properties::common;
+use crate::state::{Resource, limits};
+use crate::{ArbitrationStep, Change, Component, Lineage, Subject};
+
+/// Run-time state of quorum.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Quorum {
+    /// How votes are counted.
+    pub model: Model,
+    /// Voters and learners of the log at the last entry applied.
+    pub voters: Voters,
+    /// The lineage of this state; raised by force quorum.
+    pub lineage: Lineage,
+    /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count is restored.
+    pub forced_by: Option<NodeId>,
+    /// The witness, if the model has one. A replaced or removed witness stays until it loses its vote, which a majority
+    /// may depend on until then.
+    pub witness: Option<WitnessState>,
+    /// The quorum resource that replaces a departing witness.
+    pub successor: Option<(Guid, Witness)>,
+}
+
+/// The witness as a voter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WitnessState {
+    /// The quorum resource.
+    pub resource: Guid,
+    pub kind: Witness,
+    /// Its store's voter id, valid for that store's lifetime.
+    pub voter: VoterId,
+    /// Its host, as agreed by the cluster.
+    pub host: Option<WitnessHost>,
+    /// The quorum changed; it leaves once it loses its vote.
+    pub is_leaving: bool,
+}
+
+/// Where the witness votes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WitnessHost {
+    pub node: NodeId,
+    /// The ownership epoch.
+    pub epoch: u64,
+    pub since: Time,
+}
+
+impl Quorum {
+    /// The quorum state of a new cluster: node majority.
+    #[must_use]
+    pub fn new(voters: Voters) -> Quorum {
+        let (model, lineage) = (Model::NodeMajority, Lineage::default());
+        Quorum { model, voters, lineage, forced_by: None, witness: None, successor: None }
+    }
+}
+
+impl ClusterState {
+    /// The quorum resource.
+    #[must_use]
+    pub fn quorum_resource(&self) -> Option<&Resource> {
+        self.resources.get(&self.quorum.witness.as_ref()?.resource)
+    }
+
+    /// The configured quorum resource, as shown to users. While a witness is leaving, this is its successor.
+    #[must_use]
+    pub fn chosen_quorum_resource(&self) -> Option<&Resource> {
+        match (&self.quorum.witness, self.quorum.successor) {
+            (Some(witness), _) if !witness.is_leaving => self.resources.get(&witness.resource),
+            (_, Some((resource, _))) => self.resources.get(&resource),
+            (_, None) => None,
+        }
+    }
+
+    /// Is this the quorum resource, or the one that is about to be?
+    #[must_use]
+    pub fn is_quorum_resource(&self, id: Guid) -> bool {
+        let is_present = self.quorum.witness.as_ref().is_some_and(|w| w.resource == id);
+        is_present || self.quorum.successor.is_some_and(|(next, _)| next == id)
+    }
+
+    /// The node that should host the witness while there is quorum: the owner of the quorum resource.
+    #[must_use]
+    pub fn quorum_owner(&self) -> Option<NodeId> {
+        self.groups.get(&self.quorum_resource()?.group).map(|g| g.owner)
+    }
+
+    /// The votes as they are in force at the last entry applied.
+    #[must_use]
+    pub fn votes(&self) -> Votes {
+        let model = self.quorum.model;
+        let voters = &self.quorum.voters.voters;
+        let node_vote = |n: &Node| NodeVote {
+            weight: n.config.weight == 1 && model.has_node_votes(),
+            dynamic: voters.contains(&n.voter),
+        };
+        let witness = self.quorum.witness.as_ref();
+        Votes {
+            nodes: self.nodes.values().map(|n| (n.id, node_vote(n))).collect(),
+            witness: witness.map(|w| WitnessVote { kind: w.kind, dynamic: voters.contains(&w.voter) }),
+            dynamic_quorum: self.config.dynamic_quorum,
+            lower_priority: self.lower_priority_node(),
+        }
+    }
+
+    /// The votes as the log counts them: everyone in the voter set has one, configured or not. Differs from
+    /// [`votes`](ClusterState::votes) during a change of model.
+    #[must_use]
+    pub fn votes_in_force(&self) -> Votes {
+        let mut votes = self.votes();
+        for vote in votes.nodes.values_mut() {
+            vote.weight |= vote.dynamic;
+        }
+        votes
+    }
+
+    /// The nodes that are up and not stopping.
+    #[must_use]
+    pub fn up_nodes(&self) -> VecSet<NodeId> {
+        self.nodes.values().filter(|n| n.state == NodeState::Up && !n.leaving).map(|n| n.id).collect()
+    }
+
+    /// A voter's display name.
+    #[must_use]
+    pub fn voter_name(&self, voter: VoterId) -> String {
+        if let Some(node) = self.nodes.values().find(|n| n.voter == voter) {
+            return format!("node '{}'", node.config.name);
+        }
+        match &self.quorum.witness {
+            Some(witness) if witness.voter == voter => format!("the {}", witness.kind),
+            _ => voter.to_string(),
+        }
+    }
+
+    /// `None` if the voter is no longer a node or the witness.
+    fn vote_change(&self, voter: VoterId, has_vote: bool) -> Option<Change> {
+        let node = self.nodes.values().find(|node| node.voter == voter).map(|node| node.config.name.clone());
+        let is_witness = self.quorum.witness.as_ref().is_some_and(|witness| witness.voter == voter);
+        (node.is_some() || is_witness).then_some(Change::Vote { node, has_vote })
+    }
+
+    /// Applies the voter change at `index`, identically on every node. Returns the notices to publish.
+    pub fn on_voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
+        self.applied = self.applied.max(index);
+        let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
+        let mut effects = Effects::new(index, self.at);
+        for (voter, has_vote) in before
+            .voters
+            .difference(&voters.voters)
+            .map(|v| (*v, false))
+            .chain(voters.voters.difference(&before.voters).map(|v| (*v, true)))
+        {
+            let (name, total) = (self.voter_name(voter), voters.voters.len());
+            let status = if has_vote { "has a vote now" } else { "has no vote now" };
+            let text = format!("{name} {status}; total votes: {total}, needed: {}.", total / 2 + 1);
+            effects.log(Level::Information, Component::Quorum, None, text).change = self.vote_change(voter, has_vote);
+        }
+        self.retire_leaving_witness(&mut effects);
+        self.recent_notices.record(&effects.notices);
+        effects.notices
+    }
+
+    /// Removes a leaving witness once it has lost its vote, and installs its successor.
+    fn retire_leaving_witness(&mut self, effects: &mut Effects) {
+        let voters = &self.quorum.voters.voters;
+        if let Some(retired) = self.quorum.witness.take_if(|w| w.is_leaving && !voters.contains(&w.voter)) {
+            if let Some((resource, kind)) = self.quorum.successor.take() {
+                self.add_witness(resource, kind);
+            }
+            if retired.kind == Witness::Disk {
+                self.move_disk_to_available_storage(retired.resource, effects);
+            }
+        }
+    }
+
+    /// Installs a witness with a new voter id, because a new device is a new store.
+    fn add_witness(&mut self, resource: Guid, kind: Witness) {
+        let voter = VoterId(self.next_voter);
+        self.next_voter += 1;
+        self.quorum.witness = Some(WitnessState { resource, kind, voter, host: None, is_leaving: false });
+    }
+
+    /// Marks the current witness as leaving, to be replaced by `successor`.
+    fn replace_witness(&mut self, successor: Option<(Guid, Witness)>, effects: &mut Effects) {
+        self.quorum.successor = successor;
+        if let Some(witness) = &mut self.quorum.witness {
+            witness.is_leaving = true;
+            self.retire_leaving_witness(effects);
+        } else if let Some((resource, kind)) = self.quorum.successor.take() {
+            self.add_witness(resource, kind);
+        }
+    }
+
+    /// SetClusterQuorumResource (reference 7.4): the model and its witness.
+    pub(in crate::state) fn set_quorum(
+        &mut self,
+        witness: Option<(Guid, Witness)>,
+        size: u32,
+        path: &str,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        if path.chars().count() > limits::NAME_CHARS {
+            let text = format!("The quorum log path is limited to {} characters.", limits::NAME_CHARS);
+            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
+        }
+        let Some((id, kind)) = witness else {
+            if self.quorum.model == Model::NodeMajority {
+                return Ok(CommandOutput::Done);
+            }
+            self.quorum.model = Model::NodeMajority;
+            self.replace_witness(None, effects);
+            self.write_quorum("", NODE_MAJORITY_SIZE, "", effects);
+            let text = "Quorum is node majority now, without a witness.";
+            effects.log(Level::Information, Component::Quorum, None, text).change =
+                Some(Change::Model(Model::NodeMajority));
+            return Ok(CommandOutput::Done);
+        };
+        let model = match Model::from_size(size, kind) {
+            Some(Model::NodeMajority) => return self.set_quorum(None, size, path, effects),
+            Some(model) => model,
+            None if size == LEGACY_SIZE => {
+                let text = "Only a disk can be the sole quorum resource; use node and file share majority (size 1024).";
+                return Err(Refusal::new(win32::ERROR_NOT_QUORUM_CLASS, text));
+            }
+            // A size of the quorum log in bytes: the model stays what it is, if it has a witness of this kind.
+            None if self.quorum.model.witness() == Some(kind) => self.quorum.model,
+            None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
+            None => Model::NodeAndDiskMajority,
+        };
+        let name = self.check_quorum_resource(id)?;
+        // A library says only whether it is a disk.
+        let is_cloud = wolfden_api::names::same(&self.resource(id)?.config.type_name, Witness::CLOUD_TYPE);
+        let kind = if is_cloud && kind == Witness::FileShare { Witness::Cloud } else { kind };
+
+        let weights: VecMap<NodeId, bool> = self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
+        if let Err(error) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
+            return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, error.to_string()));
+        }
+        if kind == Witness::Disk {
+            self.move_disk_to_core_group(id, effects);
+        }
+        match &mut self.quorum.witness {
+            Some(witness) if witness.resource == id && witness.kind == kind => {
+                witness.is_leaving = false;
+                self.quorum.successor = None;
+            }
+            Some(_) | None => self.replace_witness(Some((id, kind)), effects),
+        }
+        self.quorum.model = model;
+        self.write_quorum(&id.to_string(), size, path, effects);
+        let text = format!("Quorum is {model} now, with '{name}' as the witness.");
+        effects.log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text).change =
+            Some(Change::Model(model));
+        Ok(CommandOutput::Done)
+    }
+
+    /// Validates a candidate quorum resource (reference 7.4) and returns its name. The caller has checked the
+    /// characteristics of its type, which only a Resource Monitor knows.
+    fn check_quorum_resource(&self, id: Guid) -> Result<String, Refusal> {
+        let resource = self.resource(id)?;
+        let name = resource.config.name.clone();
+        if resource.state != ResourceState::Online {
+            let text = format!("'{name}' is {}; bring it online first.", resource.state.client_name());
+            return Err(Refusal::new(win32::ERROR_RESOURCE_NOT_ONLINE, text).with_fact("Resource", &name));
+        }
+        self.check_group_not_deleting(resource.group)?;
+        let group = self.group(resource.group)?;
+        if self.longest_resilience(group).0 > 0 {
+            let text = format!(
+                "'{name}' is in '{}', which has a ResiliencyPeriod; the quorum resource has to fail over at once. Move it to \
+                 another group first.",
+                group.config.name
+            );
+            return Err(Refusal::new(win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, text).with_fact("Resource", &name));
+        }
+        let dependent = self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
+        if let Some(dependent) = dependent {
+            let text =
+                format!("'{}' depends on '{name}'; nothing may depend on the quorum resource.", dependent.config.name);
+            return Err(
+                Refusal::new(win32::ERROR_DEPENDENCY_NOT_ALLOWED, text).with_fact("Dependent", &dependent.config.name)
+            );
+        }
+        if self.hive.dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode").is_some_and(|mode| mode != 0) {
+            let text = format!("'{name}' is in maintenance mode; turn maintenance mode off first.");
+            return Err(Refusal::new(win32::ERROR_INVALID_STATE, text));
+        }
+        if resource.config.possible_owners.as_ref().is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n))) {
+            let text = format!(
+                "Not every node is a possible owner of '{name}'; the quorum resource must be able to run \
+                     on any node."
+            );
+            return Err(Refusal::new(win32::ERROR_INVALID_OPERATION_ON_QUORUM, text).with_fact("Resource", &name));
+        }
+        Ok(name)
+    }
+
+    fn write_quorum(&mut self, resource: &str, size: u32, path: &str, effects: &mut Effects) {
+        let path = if path.is_empty() && !resource.is_empty() { "MSCS" } else { path };
+        let batch = Batch::at("")
+            .create_key("Quorum")
+            .set_value("Resource", Value::sz(resource))
+            .set_value("Path", Value::sz(path))
+            .set_value("MaxQuorumLogSize", Value::dword(size));
+        self.write_hive(batch, effects);
+    }
+
+    /// Refuses `action` with `code` if this is the quorum resource (reference 7.4).
+    pub(in crate::state) fn check_not_quorum_resource(&self, id: Guid, code: u32, action: &str) -> Result<(), Refusal> {
+        if !self.is_quorum_resource(id) {
+            return Ok(());
+        }
+        let name = self.resource_name(id);
+        let text = format!(
+            "'{name}' is the quorum resource and cannot be {action}. Change the quorum configuration first \
+             (cluster quorum set)."
+        );
+        Err(Refusal::new(code, text).with_fact("Resource", name))
+    }
+
+    /// Whether another node is configured to vote and is not being evicted. Always true under disk-only quorum.
+    pub(super) fn has_other_voter(&self, id: NodeId) -> bool {
+        let stays = |other: &Node| other.id != id && !other.evicting;
+        !self.quorum.model.has_node_votes() || self.nodes.values().any(|n| stays(n) && n.config.weight == 1)
+    }
+
+    /// Refuses to take the last NodeWeight of a model in which nodes vote.
+    pub(in crate::state) fn check_not_last_vote(
+        &self,
+        object: &Object,
+        values: &[(String, Option<Value>)],
+    ) -> Result<(), Refusal> {
+        let Object::Node(id) = object else { return Ok(()) };
+        let removes_vote = values.iter().any(|(name, value)| {
+            names::same(name, common::node::NODE_WEIGHT) && value.as_ref().and_then(Value::as_dword) == Some(0)
+        });
+        if removes_vote && !self.has_other_voter(*id) {
+            let text = format!(
+                "No node would have a vote; give another node NodeWeight 1 before '{}' loses its vote.",
+                self.node_name(*id)
+            );
+            return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
+        }
+        Ok(())
+    }
+
+    /// Records that `node` hosts the witness, unless the report is out of date.
+    pub(in crate::state) fn on_witness_hosted(
+        &mut self,
+        node: NodeId,
+        incarnation: u64,
+        voter: VoterId,
+        epoch: u64,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let is_current = self.nodes.get(&node).is_some_and(|n| n.incarnation == incarnation);
+        let name = self.node_name(node);
+        let at = effects.at;
+        let Some(witness) = self.quorum.witness.as_mut().filter(|w| w.voter == voter) else {
+            return Ok(CommandOutput::Done);
+        };
+        if !is_current || witness.host.is_some_and(|h| h.epoch >= epoch) {
+            return Ok(CommandOutput::Done);
+        }
+        witness.host = Some(WitnessHost { node, epoch, since: at });
+        let text = format!("The {} votes on node '{name}', epoch {epoch}.", witness.kind);
+        let notice = effects.log_node(Level::Information, Component::Quorum, &name, text);
+        notice.step = Some(ArbitrationStep::Hosted);
+        // Groups without an owner may be placed now, above all that of the quorum resource.
+        self.place_orphans(effects);
+        Ok(CommandOutput::Done)
+    }
+
+    /// Records that `node` no longer hosts the witness in `epoch`, or in any epoch if that is `None`.
+    pub(in crate::state) fn on_witness_left(&mut self, node: NodeId, epoch: Option<u64>) {
+        let Some(witness) = self.quorum.witness.as_mut() else { return };
+        if witness.host.is_some_and(|h| h.node == node && epoch.is_none_or(|e| e == h.epoch)) {
+            witness.host = None;
+        }
+    }
+
+    /// Gives the witness a new voter id because its store is lost, so that its earlier votes do not count
+    /// (docs/internals/witness.md).
+    pub(in crate::state) fn renew_witness(
+        &mut self,
+        voter: VoterId,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        let next = VoterId(self.next_voter);
+        let Some(witness) = self.quorum.witness.as_mut().filter(|w| w.voter == voter) else {
+            return Ok(CommandOutput::Done);
+        };
+        witness.voter = next;
+        witness.host = None;
+        self.next_voter += 1;
+        let kind = witness.kind;
+        self.retire_leaving_witness(effects);
+        let text = format!("The store of the {} is gone; it is created again as {next}.", kind);
+        effects.log(Level::Warning, Component::Quorum, None, text).step = Some(ArbitrationStep::Refused);
+        Ok(CommandOutput::Done)
+    }
+
+    /// Force quorum: this node's store becomes authoritative, in a new lineage (reference 7.6). No other node is a
+    /// member until it has rejoined.
+    pub(in crate::state) fn on_quorum_forced(
+        &mut self,
+        node: NodeId,
+        lineage: Lineage,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
+        if self.quorum.lineage >= lineage {
+            return Ok(CommandOutput::Done);
+        }
+        self.quorum.lineage = lineage;
+        self.quorum.forced_by = Some(node);
+        // No other node can become a member before this node does, so this node must not stay quarantined.
+        if self.is_quarantined(node) {
+            self.clear_quarantine(node, effects)?;
+        }
+        if let Some(witness) = self.quorum.witness.as_mut() {
+            witness.voter = VoterId(self.next_voter);
+            witness.host = None;
+            self.next_voter += 1;
+            self.retire_leaving_witness(effects);
+        }
+        let name = self.node_name(node);
+        let text = format!("Quorum was forced on node '{name}': its database is authoritative (FixQuorum 1).");
+        let others: Vec<NodeId> = self.nodes.keys().copied().filter(|n| *n != node).collect();
+        let notice = effects.log_node(Level::Critical, Component::Quorum, &name, text);
+        notice.reasons = vec![
+            "quorum settings are ignored until the normal vote count is restored".to_owned(),
+            "other nodes rejoin with an empty store".to_owned(),
+        ];
+        for id in others {
+            let Some(other) = self.nodes.get_mut(&id) else { continue };
+            if other.state == NodeState::Up {
+                other.state = NodeState::Down;
+                other.fenced = false;
+                other.down_at = effects.index;
+                self.isolate(id, effects);
+            }
+        }
+        Ok(CommandOutput::Done)
+    }
+
+    /// Ends the forced state once a majority of the normal votes is up. Called whenever a node has come up.
+    pub(super) fn end_forced_quorum(&mut self, effects: &mut Effects) {
+        let Some(node) = self.quorum.forced_by else { return };
+        let mut votes = self.votes();
+        for vote in votes.nodes.values_mut() {
+            vote.dynamic = vote.weight;
+        }
+        let total = votes.total().max(votes.nodes.len());
+        let up = self.up_nodes();
+        let present = votes
+            .nodes
+            .iter()
+            .filter(|(id, v)| (v.weight || !self.quorum.model.has_node_votes()) && up.contains(id))
+            .count();
+        if present > total / 2 {
+            self.quorum.forced_by = None;
+            let name = self.node_name(node);
+            let text =
+                format!("{present} of {total} votes are there: the cluster leaves the forced state (FixQuorum 0).");
+            effects.log_node(Level::Information, Component::Quorum, &name, text);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! What a scenario or a lab asks a new cluster to be: which version of Windows, and whether with its real times.
+
+use std::str::FromStr;
+
+use wolfden_api::{WindowsVersion, names};
+
+use super::common::cluster;
+
+/// SameSubnetDelay and CrossSubnetDelay with [`Timing::Lab`]: the least that Windows allows.
+pub const LAB_HEARTBEAT_DELAY_MS: u32 = 250;
+/// SameSubnetThreshold and CrossSubnetThreshold with [`Timing::Lab`].
+pub const LAB_HEARTBEAT_THRESHOLD: u32 = 4;
+
+/// How long heartbeats and arbitration take.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Timing {
+    /// A departure from Windows, so that nobody has to wait: a node is down after a second, a witness won in less.
+    #[default]
+    Lab,
+    /// The defaults of the version of Windows.
+    Real,
+}
+
+/// A word that names no [`Timing`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("'{0}' is not a timing; use real or lab")]
+pub struct ParseTimingError(String);
+
+impl FromStr for Timing {
+    type Err = ParseTimingError;
+
+    fn from_str(text: &str) -> Result<Timing, ParseTimingError> {
+        let found =
+            [("lab", Timing::Lab), ("real", Timing::Real)].into_iter().find(|(word, _)| names::same(word, text));
+        found.map(|(_, timing)| timing).ok_or_else(|| ParseTimingError(text.to_owned()))
+    }
+}
+
+/// The version and the timing, as far as they were asked for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Profile {
+    pub windows: Option<WindowsVersion>,
+    pub timing: Option<Timing>,
+}
+
+impl Profile {
+    /// The timing that applies. Whoever names a version gets all of its defaults, times included, unless they ask otherwise.
+    #[must_use]
+    pub fn effective_timing(self) -> Timing {
+        self.timing.or(self.windows.map(|_| Timing::Real)).unwrap_or_default()
+    }
+
+    /// The [`properties`](crate::state::FormSpec::properties) with which such a cluster is formed.
+    #[must_use]
+    pub fn cluster_properties(self) -> Vec<(String, u32)> {
+        let mut properties = match self.effective_timing() {
+            Timing::Lab => vec![
+                (cluster::SAME_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
+                (cluster::SAME_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
+                (cluster::CROSS_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
+                (cluster::CROSS_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
+            ],
+            Timing::Real => Vec::new(),
+        };
+        properties.extend(self.windows.map(|version| (cluster::CLUSTER_FUNCTIONAL_LEVEL, version.functional_level())));
+        properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+}

@@ -1,0 +1,661 @@
+//! The arbiter: when this node contends for the quorum device, and what it does on winning or losing (reference 7.4,
+//! 7.5).
+//!
+//! It is level-triggered like everything else: each step asks whether this node *should* host the witness, and takes
+//! the next step towards that or away from it.
+//!
+//! 1. While there is quorum, the owner of the quorum resource hosts the witness, once the resource is online there.
+//! 2. If a partition lacks only the witness's vote, one of its nodes arbitrates: the owner of the quorum resource if
+//!    present, otherwise the lowest id. It first waits one detection time, to learn which nodes are reachable and to
+//!    let a quorate partition admit it.
+//! 3. The quorum resource's `Arbitrate` decides. If it returns 0, the driver raises the ownership epoch and copies the
+//!    store, and the witness votes here.
+//! 4. Hosting ends at once on `QUORUM_RESOURCE_LOST`, on a failed ownership check, or when the vote would not help.
+//!    `Release` is called on a device that this node owns but does not need.
+
+use wolfden_api::call::Status;
+use wolfden_api::codes::events::{
+    RES_DISK_RESERVATION_LOST, RES_FSW_ARBITRATEFAILURE, SERVICE_FORM_WITNESS_FAILED,
+    SERVICE_NONSTORAGE_WITNESS_BETTER_TAG, SERVICE_WITNESS_ATTACH_FAILED,
+};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Level, Millis, Time, Witness};
+
+use crate::consensus::Consensus;
+use crate::consensus::proposals::PendingRequests;
+use crate::context::Context;
+use crate::event::Effect;
+use crate::executor::{ArbitrateAttempt, Executor};
+use crate::membership::Membership;
+use crate::membership::grace_period::DeviceRecord;
+use crate::membership::lease::Contact;
+use crate::outbox::Outbox;
+use crate::replica::{Replica, StoredState, VoterId};
+use crate::state::{Command, NodeCommand};
+use crate::witness::hosted_voter::HostedWitness;
+use crate::witness::hosting_decision::{HostingInputs, WitnessIntent, is_witness_needed, quorum_depends_on_witness};
+use crate::{ArbitrationStep, Component, MembershipPhase, Subject};
+
+/// Backoff after a lost arbitration without quorum, in detection times.
+const NO_QUORUM_BACKOFF_DETECTIONS: u64 = 2;
+/// Arbitration attempts per detection time during grace, while no node uses the witness.
+const ATTEMPTS_PER_DETECTION: u64 = 8;
+/// How long the witness is hosted without reaching quorum before it is released, in detection times.
+const HOSTING_TIMEOUT_DETECTIONS: u64 = 4;
+/// Backoff after that timeout, in detection times, doubled each time so that another node can take the witness.
+const HOSTING_BACKOFF_DETECTIONS: u64 = 4;
+/// Maximum number of doublings of that backoff.
+const MAX_BACKOFF_DOUBLINGS: u32 = 4;
+/// The first backoff after the quorum resource's owner loses an arbitration; doubled each time, up to
+/// WitnessRestartInterval.
+const INITIAL_BACKOFF: Millis = Millis::seconds(5);
+
+/// The arbiter of one node.
+#[derive(Debug, Default)]
+pub(crate) struct Arbiter {
+    /// Counts the arbitrations of this incarnation.
+    round: u64,
+    phase: Phase,
+    /// Arbitrate has won this resource, and Release was not called since.
+    owned: Option<Guid>,
+    /// No new arbitration before this.
+    backoff_until: Option<Time>,
+    /// The backoff after the next consecutive failure.
+    next_backoff: Option<Millis>,
+    /// The notice that only the witness's vote is missing has been logged.
+    logged_witness_needed: bool,
+    /// The pending request that reports the witness's host: (epoch, request sequence number).
+    host_report: Option<(u64, u64)>,
+    /// The request for a new voter id.
+    renew_request: Option<u64>,
+    /// Consecutive arbitration attempts without quorum.
+    attempts: u32,
+    /// When this node last stopped hosting the witness.
+    lost_at: Option<Time>,
+    /// How many times in a row the witness was hosted here without reaching quorum.
+    hosting_timeouts: u32,
+    /// Since when this partition has lacked only the witness's vote.
+    needed_since: Option<Time>,
+    /// This node never arbitrates again.
+    is_evicted: bool,
+}
+
+#[derive(Debug, Default)]
+enum Phase {
+    #[default]
+    Idle,
+    /// Arbitrate was called.
+    Arbitrating { resource: Guid, since: Time },
+    /// The driver is taking over the witness's store.
+    TakingOver { voter: VoterId },
+    /// The witness votes here. Its replica is among the node's `Replicas` in this phase, and in no other.
+    Hosting,
+}
+
+/// The other parts of the engine, as far as arbitration uses them.
+pub(crate) struct Environment<'a> {
+    pub(crate) cx: &'a Context,
+    pub(crate) membership: &'a Membership,
+    /// Holds the hosted witness.
+    pub(crate) consensus: &'a mut Consensus,
+    /// Calls Arbitrate and Release.
+    pub(crate) executor: &'a mut Executor,
+    pub(crate) requests: &'a mut PendingRequests,
+    pub(crate) out: &'a mut Outbox,
+}
+
+impl Environment<'_> {
+    fn contact(&self) -> Contact<'_> {
+        self.membership.contact(self.cx, self.consensus)
+    }
+
+    fn replica(&self) -> &Replica {
+        self.consensus.replicas().own()
+    }
+
+    fn hosted(&self) -> Option<&HostedWitness> {
+        self.consensus.replicas().witness()
+    }
+
+    fn heartbeat_now(&mut self) {
+        self.out.heartbeat_now(self.cx, self.consensus.is_leader());
+    }
+
+    fn log_step(&mut self, level: Level, step: ArbitrationStep, text: String, reasons: Vec<String>) {
+        let cx = self.cx;
+        let mut notice = cx.notice(level, Component::Quorum, text);
+        notice.step = Some(step);
+        notice.reasons = reasons;
+        let name = cx.state().quorum.witness.as_ref().map(|witness| cx.state().resource_name(witness.resource));
+        notice.subject = name.map(Subject::Resource);
+        self.out.notice(notice);
+    }
+}
+
+impl Arbiter {
+    pub(super) fn is_evicted(&self) -> bool {
+        self.is_evicted
+    }
+
+    pub(super) fn needed_since(&self) -> Option<Time> {
+        self.needed_since
+    }
+
+    /// When this node last stopped hosting the witness.
+    pub(crate) fn lost_at(&self) -> Option<Time> {
+        self.lost_at
+    }
+
+    /// The quorum resource, if it must stay open on this node even though another node owns its group.
+    pub(crate) fn resource_to_keep_open(&self) -> Option<Guid> {
+        match &self.phase {
+            Phase::Arbitrating { resource, .. } => Some(*resource),
+            Phase::Idle | Phase::TakingOver { .. } | Phase::Hosting => self.owned,
+        }
+    }
+
+    /// Whether hosting the witness here has timed out without quorum, and there has been no quorum since.
+    pub(crate) fn has_hosted_without_quorum(&self) -> bool {
+        self.hosting_timeouts > 0
+    }
+
+    /// Whether an arbitration is in progress or the witness is hosted here.
+    pub(super) fn is_busy(&self) -> bool {
+        !matches!(self.phase, Phase::Idle)
+    }
+
+    /// Whether nothing is pending, apart from a backoff.
+    pub(crate) fn is_settled(&self) -> bool {
+        !self.is_busy()
+            && self.owned.is_none()
+            && self.needed_since.is_none()
+            && self.host_report.is_none()
+            && self.renew_request.is_none()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Time> {
+        self.backoff_until
+    }
+}
+
+// ---- decisions and events ----
+
+impl Arbiter {
+    /// Compares where the witness should be with where it is.
+    pub(crate) fn reconcile(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        if !cx.has_state() {
+            return;
+        }
+        if self.backoff_until.is_some_and(|until| until <= cx.now()) {
+            self.backoff_until = None;
+        }
+        if cx.state().quorum.witness.is_none() && self.is_settled() && !self.logged_witness_needed {
+            return;
+        }
+        self.handle_quorum_resource_change(env);
+        let was_needed = self.needed_since.is_some();
+        self.needed_since = is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
+        if !was_needed && self.needed_since.is_some() && self.hosting_timeouts == 0 && !cx.sabotage().keep_backoff {
+            // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend on.
+            let latest = cx.now() + Millis(cx.detection_time().0 * NO_QUORUM_BACKOFF_DETECTIONS);
+            self.backoff_until.take_if(|until| *until > latest);
+        }
+        self.is_evicted |= env.hosted().is_some() && env.contact().log_shows_eviction();
+        let inputs =
+            HostingInputs { arbiter: self, contact: env.contact(), membership: env.membership, executor: env.executor };
+        match inputs.intent() {
+            WitnessIntent::Host(reason) => self.start_arbitration(env, reason),
+            // Owning the device without using it would block other nodes.
+            WitnessIntent::Keep if !self.is_busy() => self.release(env),
+            WitnessIntent::Keep => {}
+            WitnessIntent::ReleaseDevice => self.release(env),
+            WitnessIntent::Relinquish(reason) => self.relinquish(env, reason),
+        }
+        self.arbitrate_when_open(env);
+        self.check_arbitration_timeout(env);
+        self.check_hosting_timeout(env);
+        self.report_witness_host(env);
+    }
+
+    /// Abandons arbitration or hosting if the quorum resource or the witness voter has been replaced.
+    fn handle_quorum_resource_change(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let (resource, voter) = match &cx.state().quorum.witness {
+            Some(witness) => (Some(witness.resource), Some(witness.voter)),
+            None => (None, None),
+        };
+        let is_obsolete = match &self.phase {
+            Phase::Idle => false,
+            Phase::Arbitrating { resource: current, .. } => resource != Some(*current),
+            Phase::TakingOver { voter: current } => voter != Some(*current),
+            // A voter that is being replaced votes as long as it is in the set, if it can.
+            Phase::Hosting => env.hosted().is_some_and(|hosted| {
+                let id = hosted.replica().id();
+                voter != Some(id) && (resource.is_some() || !env.replica().voters().contains(id))
+            }),
+        };
+        if is_obsolete {
+            self.relinquish(env, "another quorum was chosen");
+        }
+        if self.owned.is_some_and(|owned| Some(owned) != resource) && !self.is_busy() {
+            self.release(env);
+        }
+    }
+
+    fn start_arbitration(&mut self, env: &mut Environment<'_>, reasons: Vec<String>) {
+        let cx = env.cx;
+        if !matches!(self.phase, Phase::Idle) || self.backoff_until.is_some() {
+            return;
+        }
+        let Some(witness) = cx.state().quorum.witness.clone() else { return };
+        if self.renew_request.is_some_and(|sequence| env.requests.is_pending(sequence)) {
+            return;
+        }
+        if !env.contact().is_quorate() && !self.logged_witness_needed {
+            self.logged_witness_needed = true;
+            let text = "Only the witness's vote is missing for a majority (one off quorum).".to_owned();
+            env.log_step(Level::Warning, ArbitrationStep::Needed, text, reasons.clone());
+        }
+        let name = cx.state().resource_name(witness.resource);
+        self.round += 1;
+        self.attempts += 1;
+        self.phase = Phase::Arbitrating { resource: witness.resource, since: cx.now() };
+        let limit = cx.state().config.arbitration_max;
+        let text = format!(
+            "Arbitration {} for quorum resource '{name}' begins (QuorumArbitrationTimeMax {} s).",
+            self.round,
+            limit.0 / 1000
+        );
+        env.log_step(Level::Information, ArbitrationStep::Challenge, text, reasons);
+    }
+
+    /// Calls Arbitrate once the resource is open here.
+    fn arbitrate_when_open(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let Phase::Arbitrating { resource, .. } = &self.phase else { return };
+        let (resource, round) = (*resource, self.round);
+        if self.owned == Some(resource) {
+            // This node won the device earlier and never released it: only the witness's store has yet to be taken
+            // over.
+            return self.on_arbitrated(env, resource, round, win32::ERROR_SUCCESS);
+        }
+        let may_run = env.membership.local().keeps_running();
+        match env.executor.arbitrate(cx.state(), resource, round, may_run) {
+            ArbitrateAttempt::Wait => {}
+            ArbitrateAttempt::Call(call) => env.out.push(*call),
+            ArbitrateAttempt::Failed { code, message } => {
+                let name = cx.state().resource_name(resource);
+                let text =
+                    format!("Arbitration {round} for '{name}' was lost: it cannot be opened ({code}: {message}).");
+                self.on_arbitration_failed(env, text, None);
+            }
+        }
+    }
+
+    /// Arbitrate or Release returned.
+    pub(crate) fn on_quorum_call_returned(
+        &mut self,
+        env: &mut Environment<'_>,
+        resource: Guid,
+        round: u64,
+        status: &Status,
+    ) {
+        let cx = env.cx;
+        match status {
+            Status::Arbitrated { code } => self.on_arbitrated(env, resource, round, *code),
+            Status::Released { code: win32::ERROR_SUCCESS } => {}
+            Status::Released { code } => {
+                let name = cx.state().resource_name(resource);
+                env.out.log(cx, Level::Debug, Component::Quorum, format!("Release of '{name}' returned {code}."));
+            }
+            Status::Opened
+            | Status::OpenFailed { .. }
+            | Status::OnlinePending { .. }
+            | Status::Online
+            | Status::OfflinePending { .. }
+            | Status::Offline
+            | Status::Failed(_)
+            | Status::Terminated
+            | Status::OfflineDeclined { .. }
+            | Status::DrainAnswered { .. }
+            | Status::Closed => {}
+        }
+    }
+
+    fn on_arbitrated(&mut self, env: &mut Environment<'_>, resource: Guid, round: u64, code: u32) {
+        let cx = env.cx;
+        let is_current = round == self.round
+            && matches!(&self.phase, Phase::Arbitrating { resource: current, .. } if *current == resource);
+        if code == win32::ERROR_SUCCESS {
+            self.owned = Some(resource);
+        }
+        if !is_current {
+            // The result of an abandoned round.
+            if code == win32::ERROR_SUCCESS && !self.is_busy() {
+                self.release(env);
+            }
+            return;
+        }
+        let name = cx.state().resource_name(resource);
+        if code != win32::ERROR_SUCCESS {
+            let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
+            if is_forming && self.attempts == 1 && code == win32::ERROR_NOT_READY {
+                let node = cx.state().node_name(cx.node());
+                env.out
+                    .notice(cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[&node, "the device cannot be reached"]));
+            }
+            let text = format!("Arbitration {round} for '{name}' was lost: Arbitrate returned {code}.");
+            return self.on_arbitration_failed(env, text, describe_arbitrate_error(code));
+        }
+        let Some(witness) = cx.state().quorum.witness.clone() else { return };
+        let text = format!("Arbitration {round} for '{name}' was won; the witness's store is taken over.");
+        env.log_step(Level::Information, ArbitrationStep::Won, text, Vec::new());
+        self.phase = Phase::TakingOver { voter: witness.voter };
+        let may_create = !env.replica().voters().voters.contains(&witness.voter);
+        env.out.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
+    }
+
+    pub(crate) fn on_witness_taken(
+        &mut self,
+        env: &mut Environment<'_>,
+        round: u64,
+        epoch: u64,
+        stored: StoredState,
+        previous: Option<DeviceRecord>,
+    ) {
+        let cx = env.cx;
+        let voter = match &self.phase {
+            Phase::TakingOver { voter } if round == self.round => *voter,
+            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => return,
+        };
+        let Some(kind) = cx.state().quorum.witness.as_ref().map(|witness| witness.kind) else { return };
+        let (grace, peers) = (env.membership.grace(), env.membership.peers());
+        let previous_ack = previous.map_or(cx.now(), |heartbeat| grace.host_heartbeat_time(cx, peers, heartbeat));
+        match HostedWitness::start(cx, voter, kind, epoch, stored, previous_ack) {
+            Ok(hosted) => {
+                let text = format!("The witness's store was taken over, epoch {epoch}: its previous host is fenced.");
+                env.log_step(Level::Information, ArbitrationStep::TakenOver, text, Vec::new());
+                let has_vote = env.replica().voters().voters.contains(&cx.voter());
+                let is_newer = hosted.has_newer_log_than(env.replica()) || !has_vote;
+                self.phase = Phase::Hosting;
+                env.consensus.replicas_mut().set_witness(Some(hosted));
+                self.attempts = 0;
+                if !env.contact().is_quorate() {
+                    // The replica with the newer log campaigns at once, since the other could not win. The witness also
+                    // campaigns if this node has no vote.
+                    let replicas = env.consensus.replicas_mut();
+                    match replicas.witness_mut() {
+                        Some(hosted) if is_newer => hosted.replica_mut().campaign(),
+                        Some(_) | None => replicas.own_mut().campaign(),
+                    }
+                }
+                env.heartbeat_now();
+            }
+            Err(error) => {
+                env.out.push(Effect::WitnessEnd);
+                let text = format!("The witness's store is inconsistent: {error}.");
+                self.on_arbitration_failed(env, text, None);
+            }
+        }
+    }
+
+    pub(crate) fn on_witness_refused(&mut self, env: &mut Environment<'_>, round: u64, missing: bool, text: &str) {
+        let cx = env.cx;
+        let voter = match &self.phase {
+            Phase::TakingOver { voter } if round == self.round => *voter,
+            Phase::TakingOver { .. } | Phase::Idle | Phase::Arbitrating { .. } | Phase::Hosting => return,
+        };
+        let mut notice = match env.contact().is_quorate() {
+            true => cx.event_notice::<SERVICE_WITNESS_ATTACH_FAILED>(&[text]),
+            false => cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[&cx.state().node_name(cx.node()), text]),
+        };
+        notice.step = Some(ArbitrationStep::Refused);
+        env.out.notice(notice);
+        self.phase = Phase::Idle;
+        self.back_off_arbitration(env);
+        if missing && env.contact().is_quorate() {
+            // A voter that lost its store has lost its votes too, so it is replaced by a new voter id.
+            self.renew_request = Some(env.requests.add(Command::Node(NodeCommand::RenewWitness { voter })));
+            self.backoff_until = None;
+        }
+        self.release(env);
+    }
+
+    pub(crate) fn on_witness_persisted(&mut self, env: &mut Environment<'_>, epoch: u64, n: u64) {
+        if let Some(hosted) = env.consensus.replicas_mut().witness_in_epoch(epoch) {
+            hosted.replica_mut().persisted(n);
+            // Reset the backoff only now: a durable write, unlike owning the device, proves that the witness can vote
+            // here.
+            self.next_backoff = None;
+        }
+    }
+
+    /// The ownership was lost: the witness ends here at once (docs/internals/witness.md R6).
+    pub(crate) fn on_witness_lost(&mut self, env: &mut Environment<'_>, epoch: u64, text: &str) {
+        let cx = env.cx;
+        if env.hosted().is_some_and(|hosted| hosted.epoch() == epoch) {
+            self.lost_at = Some(cx.now());
+            self.end_phase(env);
+            let text = format!("This node no longer hosts the witness: {text}.");
+            env.log_step(Level::Warning, ArbitrationStep::Ended, text, Vec::new());
+            self.back_off_arbitration(env);
+        }
+    }
+
+    /// The library lost the device.
+    pub(crate) fn on_quorum_resource_lost(&mut self, env: &mut Environment<'_>, resource: Guid) {
+        let cx = env.cx;
+        let is_ours = self.owned == Some(resource) || env.hosted().is_some();
+        if !is_ours || !cx.state().is_quorum_resource(resource) {
+            return;
+        }
+        let name = cx.state().resource_name(resource);
+        self.owned = None;
+        let was_busy = self.is_busy();
+        self.lost_at = Some(cx.now());
+        self.end_phase(env);
+        if was_busy {
+            env.out.push(Effect::WitnessEnd);
+        }
+        // A share's own failure has the event that says why it was lost.
+        let mut notice = match cx.state().quorum.witness.as_ref().map(|witness| witness.kind) {
+            Some(Witness::Disk) => cx.event_notice::<RES_DISK_RESERVATION_LOST>(&[&name]),
+            Some(Witness::FileShare | Witness::Cloud) | None => {
+                cx.notice(Level::Error, Component::Quorum, format!("Ownership of quorum resource '{name}' was lost."))
+            }
+        };
+        notice.subject = Some(Subject::Resource(name));
+        notice.step = Some(ArbitrationStep::Ended);
+        env.out.notice(notice);
+        self.back_off_arbitration(env);
+    }
+
+    /// A resource was terminated, closed or fenced. If it had won the quorum device, nothing defends the device any more,
+    /// so the witness stops voting here. That is no failure: this node may arbitrate again at once.
+    pub(crate) fn on_instance_ended(&mut self, env: &mut Environment<'_>, resource: Guid) {
+        if self.owned.take_if(|owned| *owned == resource).is_some() {
+            self.relinquish(env, "the quorum resource has stopped here");
+        }
+    }
+
+    /// Aborts any arbitration, stops hosting the witness and releases the device.
+    pub(crate) fn relinquish(&mut self, env: &mut Environment<'_>, reason: &str) {
+        let cx = env.cx;
+        match self.end_phase(env) {
+            Phase::Idle => {}
+            Phase::Arbitrating { .. } => {
+                let text = format!("Arbitration {} is aborted: {reason}.", self.round);
+                env.log_step(Level::Information, ArbitrationStep::Lost, text, Vec::new());
+                self.force_release(env);
+            }
+            Phase::TakingOver { .. } => env.out.push(Effect::WitnessEnd),
+            Phase::Hosting => {
+                self.lost_at = Some(cx.now());
+                env.out.push(Effect::WitnessEnd);
+                let text = format!("This node releases the witness: {reason}.");
+                env.log_step(Level::Information, ArbitrationStep::Ended, text, Vec::new());
+                env.heartbeat_now();
+            }
+        }
+        self.release(env);
+    }
+
+    /// Becomes idle, drops the witness's replica if it is here, and returns the phase that has ended.
+    fn end_phase(&mut self, env: &mut Environment<'_>) -> Phase {
+        env.consensus.replicas_mut().set_witness(None);
+        std::mem::take(&mut self.phase)
+    }
+
+    fn on_arbitration_failed(&mut self, env: &mut Environment<'_>, text: String, reason: Option<&str>) {
+        let cx = env.cx;
+        let state = cx.state();
+        let mut notice = match state.quorum.witness.as_ref().filter(|witness| witness.kind != Witness::Disk) {
+            Some(share) => {
+                let key = format!("Resources\\{}\\Parameters", share.resource);
+                let path = state.hive.sz(&key, "SharePath").or_else(|| state.hive.sz(&key, "EndPointInfo"));
+                cx.event_notice::<RES_FSW_ARBITRATEFAILURE>(&[
+                    &state.resource_name(share.resource),
+                    &path.unwrap_or_default(),
+                    &text,
+                ])
+            }
+            None => cx.notice(Level::Warning, Component::Quorum, text),
+        };
+        notice.step = Some(ArbitrationStep::Lost);
+        notice.reasons.extend(reason.map(str::to_owned));
+        env.out.notice(notice);
+        self.phase = Phase::Idle;
+        self.back_off_arbitration(env);
+        self.release(env);
+    }
+
+    /// Delays the next arbitration after a failure.
+    fn back_off_arbitration(&mut self, env: &Environment<'_>) {
+        let cx = env.cx;
+        if self.backoff_until.is_some_and(|until| until > cx.now()) {
+            // The library and the store both report the same loss.
+            return;
+        }
+        // The exponential backoff applies only while quorum does not depend on the witness.
+        let backoff = if env.contact().is_quorate() && !quorum_depends_on_witness(env.contact()) {
+            let max_backoff = cx.state().config.witness_restart;
+            let backoff = self.next_backoff.unwrap_or(INITIAL_BACKOFF).min(max_backoff);
+            self.next_backoff = Some(Millis(backoff.0 * 2));
+            backoff
+        } else if env.membership.local().is_in_grace() && env.membership.grace().may_use_witness() {
+            // The monitor of a frozen host defends the device until its own lease ends.
+            Millis(cx.detection_time().0 / ATTEMPTS_PER_DETECTION)
+        } else {
+            Millis(cx.detection_time().0 * NO_QUORUM_BACKOFF_DETECTIONS)
+        };
+        self.backoff_until = Some(cx.now() + backoff);
+    }
+
+    /// An Arbitrate that takes longer than QuorumArbitrationTimeMax is lost.
+    fn check_arbitration_timeout(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        if env.contact().is_quorate() {
+            // The long backoff after hosting without quorum must not delay the next failover.
+            if std::mem::take(&mut self.hosting_timeouts) > 0 && !cx.sabotage().keep_backoff {
+                self.backoff_until = None;
+            }
+            self.logged_witness_needed = false;
+        }
+        let Phase::Arbitrating { since, .. } = self.phase else { return };
+        let limit = cx.state().config.arbitration_max;
+        if cx.now().since(since) >= limit {
+            let text = format!(
+                "Arbitration {} took longer than QuorumArbitrationTimeMax ({} s) and is aborted.",
+                self.round,
+                limit.0 / 1000
+            );
+            self.force_release(env);
+            self.on_arbitration_failed(env, text, None);
+        }
+    }
+
+    /// Calls Release on the quorum device if this node owns it. A resource that is online here keeps its device.
+    fn release(&mut self, env: &mut Environment<'_>) {
+        if let Some(resource) = self.owned.take()
+            && let Some(call) = env.executor.release(resource, self.round)
+        {
+            env.out.push(call);
+        }
+    }
+
+    /// Calls Release to break off an Arbitrate that has not returned.
+    fn force_release(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let Some(resource) = cx.state().quorum.witness.as_ref().map(|witness| witness.resource) else { return };
+        self.owned = None;
+        if let Some(call) = env.executor.release(resource, self.round) {
+            env.out.push(call);
+        }
+    }
+
+    /// Proposes `WitnessHosted` so that the replicated state records this node as the witness's host.
+    fn report_witness_host(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let Some(hosted) = env.hosted() else { return self.report_witness_left(env) };
+        let (epoch, voter) = (hosted.epoch(), hosted.replica().id());
+        let Some(witness) = cx.state().quorum.witness.as_ref().filter(|config| config.voter == voter) else { return };
+        let is_recorded = witness.host.is_some_and(|host| host.epoch >= epoch);
+        let is_proposed = self
+            .host_report
+            .is_some_and(|(reported_epoch, sequence)| reported_epoch == epoch && env.requests.is_pending(sequence));
+        let is_member = cx.is_member();
+        if is_recorded || is_proposed || !is_member || !env.contact().is_quorate() {
+            return;
+        }
+        let (node, incarnation) = (cx.node(), cx.incarnation());
+        let command = Command::Node(NodeCommand::WitnessHosted { node, incarnation, voter, epoch });
+        self.host_report = Some((epoch, env.requests.add(command)));
+    }
+
+    /// Proposes `WitnessLeft` if the state still names this node as the witness's host.
+    fn report_witness_left(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let me = cx.node();
+        let host =
+            cx.state().quorum.witness.as_ref().and_then(|witness| witness.host).filter(|hosted| hosted.node == me);
+        let Some(host) = host.filter(|_| env.membership.local().may_run()) else { return };
+        if self
+            .host_report
+            .is_some_and(|(reported_epoch, sequence)| reported_epoch == host.epoch && env.requests.is_pending(sequence))
+        {
+            return;
+        }
+        let command = Command::Node(NodeCommand::WitnessLeft { node: me, epoch: host.epoch });
+        self.host_report = Some((host.epoch, env.requests.add(command)));
+    }
+
+    /// Releases the witness if hosting it has not produced quorum in time: its store names voters that are in another
+    /// partition, which should get it instead (event 1561).
+    fn check_hosting_timeout(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
+        let Some(hosted) = env.hosted() else { return };
+        let timeout = Millis(cx.detection_time().0 * HOSTING_TIMEOUT_DETECTIONS);
+        if env.contact().is_quorate() {
+            return;
+        }
+        if cx.now().since(hosted.since().max(env.contact().lease().unwrap_or(hosted.since()))) < timeout {
+            return;
+        }
+        self.relinquish(env, "there is no quorum with it; the newest configuration gives votes to others");
+        env.out.notice(cx.event_notice::<SERVICE_NONSTORAGE_WITNESS_BETTER_TAG>(&[]));
+        self.hosting_timeouts = (self.hosting_timeouts + 1).min(MAX_BACKOFF_DOUBLINGS);
+        let backoff = Millis((cx.detection_time().0 * HOSTING_BACKOFF_DETECTIONS) << self.hosting_timeouts);
+        self.backoff_until = Some(cx.now() + backoff);
+    }
+}
+
+/// Explains a Win32 code returned by Arbitrate.
+fn describe_arbitrate_error(code: u32) -> Option<&'static str> {
+    match code {
+        win32::ERROR_QUORUM_OWNER_ALIVE => Some("its owner is alive and defends it"),
+        win32::ERROR_NOT_READY => Some("the device cannot be reached from this node"),
+        win32::ERROR_OPERATION_ABORTED => Some("it was aborted"),
+        _ => None,
+    }
+}

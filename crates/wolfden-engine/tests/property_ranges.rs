@@ -1,0 +1,58 @@
+//! The engine against the reference: ranges of common properties.
+
+use wolfden_api::WindowsVersion;
+use wolfden_api::codes::win32;
+use wolfden_api::registry::{Value, ValueType};
+use wolfden_api::rpc::Kind;
+use wolfden_engine::state::properties::{self, TABLE};
+
+#[test]
+fn property_values_are_validated() {
+    struct Case(Kind, &'static str, Option<Value>, Option<u32>);
+    let dword = |n| Some(Value::dword(n));
+    let cases = [
+        Case(Kind::Resource, "RestartAction", dword(2), None),
+        Case(Kind::Resource, "restartaction", dword(0), None),
+        Case(Kind::Resource, "RestartAction", None, None),
+        Case(Kind::Resource, "RestartAction", dword(3), Some(win32::ERROR_INVALID_PARAMETER)),
+        Case(Kind::Resource, "RestartActions", dword(1), Some(win32::ERROR_INVALID_PARAMETER)),
+        Case(
+            Kind::Resource,
+            "RestartAction",
+            Some(Value::sz("2")),
+            Some(win32::ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH),
+        ),
+        Case(Kind::Resource, "Name", Some(Value::sz("x")), Some(win32::ERROR_RESOURCE_PROPERTY_UNCHANGEABLE)),
+        Case(Kind::Group, "FailoverPeriod", dword(1193), None),
+        Case(Kind::Group, "FailoverPeriod", dword(1194), Some(win32::ERROR_INVALID_PARAMETER)),
+        // Outside of the range, but the default: "no window".
+        Case(Kind::Group, "FailbackWindowStart", dword(0xFFFF_FFFF), None),
+        Case(Kind::Group, "FailbackWindowStart", dword(24), Some(win32::ERROR_INVALID_PARAMETER)),
+        Case(Kind::Cluster, "SameSubnetDelay", dword(249), Some(win32::ERROR_INVALID_PARAMETER)),
+        Case(Kind::Cluster, "SameSubnetDelay", dword(250), None),
+        Case(Kind::Cluster, "SameSubnetDelay", dword(2001), Some(win32::ERROR_INVALID_PARAMETER)),
+    ];
+    for Case(kind, name, value, expected) in cases {
+        let actual = properties::check(kind, name, value.as_ref()).err().map(|refusal| refusal.code);
+        assert_eq!(actual, expected, "{kind:?} {name} = {value:?}");
+    }
+}
+
+#[test]
+fn every_dword_property_accepts_its_bounds_and_nothing_beyond() {
+    for property in TABLE.iter().filter(|p| !p.read_only && p.kind == ValueType::DWORD) {
+        let value = |n: u64| Value::dword(u32::try_from(n).expect("a DWORD property has limits that are DWORDs"));
+        let is_ok = |n: u64| properties::check(property.object, property.name, Some(&value(n))).is_ok();
+        let default = property.default_in(WindowsVersion::default());
+        for bound in [property.min, property.max, default].into_iter().flatten() {
+            assert!(is_ok(bound), "{} does not take its own {bound}", property.name);
+        }
+        if let Some(min) = property.min.filter(|min| *min > 0 && default != Some(min - 1)) {
+            assert!(!is_ok(min - 1), "{} takes {}, its least value is {min}", property.name, min - 1);
+        }
+        let above_max = property.max.map(|max| max + 1).filter(|n| *n <= 0xFFFF_FFFF && default != Some(*n));
+        if let Some(above_max) = above_max {
+            assert!(!is_ok(above_max), "{} takes {above_max}", property.name);
+        }
+    }
+}

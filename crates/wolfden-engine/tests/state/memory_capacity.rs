@@ -1,0 +1,144 @@
+//! Placement by declared memory: capacity, preemption, the balancer.
+
+use wolfden_api::codes::{events, win32};
+use wolfden_api::object::Object;
+use wolfden_api::{Guid, Millis, NodeId, Operation};
+
+use crate::state::test_cluster::TestCluster;
+
+/// CLUSGRP_STATUS bits.
+const PREEMPTED: u32 = 2;
+const INSUFFICIENT_RESOURCES: u32 = 8;
+
+/// A cluster whose nodes have this much memory.
+fn cluster_with_memory(memory_mb: &[u32]) -> TestCluster {
+    let names = ["n1", "n2", "n3"];
+    let mut cluster = TestCluster::new(1, &names[..memory_mb.len()]);
+    for (id, mb) in (1..).zip(memory_mb) {
+        cluster.set_private(&Object::Node(NodeId(id)), &[("Memory", *mb)]);
+    }
+    cluster
+}
+
+/// Creates an offline group with this memory need and priority.
+fn create_sized_group(cluster: &mut TestCluster, id: u128, name: &str, memory_mb: u32, priority: u32) -> Guid {
+    let group = cluster.create_group(id, name);
+    let app = cluster.create_resource(id + 1, group, &format!("{name} app"), "Generic Application");
+    cluster.set_private(&Object::Resource(app), &[("StartMemory", memory_mb)]);
+    cluster.set_properties(&Object::Group(group), &[("Priority", priority)]);
+    group
+}
+
+fn bring_online(cluster: &mut TestCluster, group: Guid) {
+    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options: Default::default() });
+    cluster.complete_all_calls();
+}
+
+#[test]
+fn group_moves_to_a_node_with_enough_memory() {
+    let mut cluster = cluster_with_memory(&[4_096, 1_024, 4_096]);
+    let big = create_sized_group(&mut cluster, 0x10, "Big", 2_048, 2_000);
+    bring_online(&mut cluster, big);
+    // Without the memory check, n2 would be chosen.
+    cluster.apply(Operation::MoveGroup { group: big.into(), to: None, options: Default::default() });
+    cluster.complete_all_calls();
+    assert_eq!(cluster.group_summary(big), "Online on n3");
+    let move_to_n2 =
+        Operation::MoveGroup { group: big.into(), to: Some(NodeId(2).into()), options: Default::default() };
+    assert_eq!(cluster.try_apply(move_to_n2).map_err(|r| r.code), Err(win32::ERROR_NODE_CANT_HOST_RESOURCE));
+    // Memory reserved for the node itself is not available to groups.
+    cluster.set_properties(&Object::Cluster, &[("RootMemoryReserved", 3_000)]);
+    let move_to_n1 =
+        Operation::MoveGroup { group: big.into(), to: Some(NodeId(1).into()), options: Default::default() };
+    assert!(cluster.try_apply(move_to_n1.clone()).is_err(), "1096 MB are left on n1");
+    const DONT_USE_MEMORY: u32 = 4;
+    cluster.set_properties(&Object::Cluster, &[("PlacementOptions", DONT_USE_MEMORY)]);
+    cluster.apply(move_to_n1);
+}
+
+#[test]
+fn higher_priority_group_preempts_a_lower_one() {
+    let mut cluster = cluster_with_memory(&[4_096]);
+    let low = create_sized_group(&mut cluster, 0x10, "Low", 3_000, 1_000);
+    let high = create_sized_group(&mut cluster, 0x20, "High", 3_000, 3_000);
+    bring_online(&mut cluster, low);
+    bring_online(&mut cluster, high);
+    assert_eq!(
+        (cluster.group_summary(low), cluster.group_summary(high)),
+        ("Offline on n1".to_owned(), "Online on n1".to_owned())
+    );
+    assert_eq!(cluster.state.group_status(low) & PREEMPTED, PREEMPTED);
+    assert!(cluster.notices.iter().any(|notice| notice.event == Some(events::RCM_GROUP_PREEMPTED)));
+    // The preempted group comes back when there is capacity again.
+    cluster.apply(Operation::OfflineGroup { group: high.into(), options: Default::default() });
+    cluster.complete_all_calls();
+    assert_eq!((cluster.group_summary(low), cluster.state.group_status(low)), ("Online on n1".to_owned(), 0));
+}
+
+#[test]
+fn preemption_respects_the_priority_thresholds() {
+    for (property, value) in [("MinimumPreemptorPriority", 3_001), ("MinimumNeverPreemptPriority", 1_000)] {
+        let mut cluster = cluster_with_memory(&[4_096]);
+        cluster.set_properties(&Object::Cluster, &[(property, value)]);
+        let low = create_sized_group(&mut cluster, 0x10, "Low", 3_000, 1_000);
+        let high = create_sized_group(&mut cluster, 0x20, "High", 3_000, 3_000);
+        bring_online(&mut cluster, low);
+        bring_online(&mut cluster, high);
+        assert_eq!(cluster.group_summary(low), "Online on n1", "{property}");
+        assert_eq!(
+            (cluster.group_summary(high), cluster.state.group_status(high)),
+            ("Offline on n1".to_owned(), INSUFFICIENT_RESOURCES)
+        );
+    }
+}
+
+#[test]
+fn balancer_moves_groups_off_an_overloaded_node() {
+    const HALF_HOUR: Millis = Millis(1_800_000);
+    // AutoBalancerMode and Level, PlacementOptions of the small group, and that group's node half an hour later. Three
+    // groups of n1 take 75 % of its memory.
+    for (mode, level, placement, expected) in
+        [(2, 1, 0, "Online on n1"), (2, 2, 0, "Online on n2"), (1, 2, 0, "Online on n1"), (2, 2, 1, "Online on n1")]
+    {
+        let mut cluster = cluster_with_memory(&[8_000, 8_000]);
+        cluster.set_properties(&Object::Cluster, &[("AutoBalancerMode", mode), ("AutoBalancerLevel", level)]);
+        let small = create_sized_group(&mut cluster, 0x10, "Small", 1_000, 2_000);
+        cluster.set_properties(&Object::Group(small), &[("PlacementOptions", placement)]);
+        bring_online(&mut cluster, small);
+        for id in [0x20, 0x30] {
+            let other = create_sized_group(&mut cluster, id, &format!("other {id}"), 2_500, 2_000);
+            bring_online(&mut cluster, other);
+        }
+        cluster.advance(HALF_HOUR);
+        assert_eq!(cluster.group_summary(small), expected, "mode {mode}, level {level}, placement {placement}");
+    }
+}
+
+#[test]
+fn balancer_runs_when_a_node_joins() {
+    for (mode, expected) in [(0, "Online on n1"), (1, "Online on n2")] {
+        let mut cluster = cluster_with_memory(&[8_000, 8_000]);
+        cluster.set_properties(&Object::Cluster, &[("AutoBalancerMode", mode)]);
+        cluster.fence_node(2);
+        let small = create_sized_group(&mut cluster, 0x10, "Small", 2_000, 2_000);
+        let big = create_sized_group(&mut cluster, 0x20, "Big", 5_000, 2_000);
+        bring_online(&mut cluster, small);
+        bring_online(&mut cluster, big);
+        cluster.start_node(2, None);
+        assert_eq!(cluster.group_summary(small), expected, "mode {mode}");
+    }
+}
+
+#[test]
+fn preempted_group_returns_when_memory_is_no_longer_considered() {
+    const DONT_USE_MEMORY: u32 = 4;
+    let mut cluster = cluster_with_memory(&[4_096]);
+    let low = create_sized_group(&mut cluster, 0x10, "Low", 3_000, 1_000);
+    let high = create_sized_group(&mut cluster, 0x20, "High", 3_000, 3_000);
+    bring_online(&mut cluster, low);
+    bring_online(&mut cluster, high);
+
+    cluster.set_properties(&Object::Cluster, &[("PlacementOptions", DONT_USE_MEMORY)]);
+    bring_online(&mut cluster, low);
+    assert_eq!(cluster.group_summary(low), "Online on n1");
+}

@@ -1,0 +1,89 @@
+//! Who may join under the name of a member, and when.
+
+use wolfden_api::codes::win32::{
+    ERROR_CLUSTER_NODE_ALREADY_MEMBER, ERROR_CLUSTER_NODE_EXISTS, ERROR_CLUSTER_NODE_NOT_FOUND,
+    ERROR_CLUSTER_NODE_NOT_READY,
+};
+use wolfden_api::object::Object;
+use wolfden_api::{Millis, NodeId, Operation};
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, Removal};
+
+use crate::state::test_cluster::TestCluster;
+
+const OWN_HOST: &str = "10.0.0.2:3343";
+const OTHER_HOST: &str = "10.0.0.9:3343";
+const COPY: JoinClaim = JoinClaim::Returning { voter: None };
+
+/// The number that the machine gets, or the code of the refusal.
+fn join(cluster: &mut TestCluster, name: &str, address: &str, claim: JoinClaim) -> Result<u32, u32> {
+    match cluster.try_apply(NodeCommand::JoinNode { name: name.into(), address: address.into(), claim }) {
+        Ok(CommandOutput::Node { node, .. }) => Ok(node.0),
+        Ok(other) => panic!("{other:?}"),
+        Err(refusal) => Err(refusal.code),
+    }
+}
+
+/// A cluster whose node n2 is up at `OWN_HOST`, and the voter id of that node.
+fn cluster() -> (TestCluster, VoterId) {
+    let mut cluster = TestCluster::new(1, &["n1", "n2"]);
+    let (address, version) = (OWN_HOST.into(), "1".into());
+    cluster.apply(NodeCommand::NodeStarted { node: NodeId(2), incarnation: 99, address, version });
+    cluster.complete_all_calls();
+    let voter = cluster.state.nodes[&NodeId(2)].voter;
+    (cluster, voter)
+}
+
+#[test]
+fn place_of_a_dead_member_goes_only_to_its_machine_or_its_named_replacement() {
+    let voter = cluster().1;
+    let returning = |voter| JoinClaim::Returning { voter: Some(VoterId(voter)) };
+    let refused = Err(ERROR_CLUSTER_NODE_ALREADY_MEMBER);
+    for (name, address, claim, expected) in [
+        ("n2", OTHER_HOST, JoinClaim::New, refused),
+        ("N2", OWN_HOST, JoinClaim::New, refused),
+        ("2", OTHER_HOST, JoinClaim::New, refused),
+        ("02", OTHER_HOST, JoinClaim::Replacing, refused),
+        ("n2", OTHER_HOST, COPY, refused),
+        ("n2", OTHER_HOST, returning(voter.0 - 1), refused),
+        ("n3", OTHER_HOST, JoinClaim::Replacing, Err(ERROR_CLUSTER_NODE_NOT_FOUND)),
+        ("n2", OWN_HOST, COPY, Ok(2)),
+        ("n2", OTHER_HOST, returning(voter.0), Ok(2)),
+        ("n2", OTHER_HOST, returning(voter.0 + 5), Ok(2)),
+        ("n2", OTHER_HOST, JoinClaim::Replacing, Ok(2)),
+        ("n3", OTHER_HOST, JoinClaim::New, Ok(3)),
+        ("n3", OTHER_HOST, COPY, Ok(3)),
+    ] {
+        let (mut cluster, _) = cluster();
+        cluster.fence_node(2);
+        assert_eq!(join(&mut cluster, name, address, claim), expected, "{name} at {address}: {claim:?}");
+    }
+}
+
+#[test]
+fn join_whose_answer_was_lost_is_repeated_only_from_the_same_address() {
+    let (mut cluster, _) = cluster();
+    let results = [OTHER_HOST, OTHER_HOST, "10.0.0.8:3343"].map(|at| join(&mut cluster, "n3", at, JoinClaim::New));
+    assert_eq!(results, [Ok(3), Ok(3), Err(ERROR_CLUSTER_NODE_ALREADY_MEMBER)]);
+}
+
+#[test]
+fn member_is_replaced_only_once_it_is_certain_to_run_nothing() {
+    for (address, claim) in [(OTHER_HOST, JoinClaim::Replacing), (OWN_HOST, COPY)] {
+        let (mut cluster, _) = cluster();
+        let group = cluster.create_online_group(0x10, "Web");
+        let to = Some(NodeId(2).into());
+        cluster.apply(Operation::MoveGroup { group: group.into(), to, options: Default::default() });
+        cluster.complete_all_calls();
+        cluster.set_properties(&Object::Group(group), &[("ResiliencyPeriod", 60)]);
+        assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_EXISTS));
+
+        cluster.apply(NodeCommand::NodeDown { node: NodeId(2), incarnation: 99, removal: Removal::default() });
+        assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_NOT_READY), "not fenced");
+        cluster.fence_node(2);
+        cluster.advance(Millis(59_000));
+        assert_eq!(join(&mut cluster, "n2", address, claim), Err(ERROR_CLUSTER_NODE_NOT_READY), "isolated");
+        cluster.advance(Millis(1_000));
+        assert_eq!(join(&mut cluster, "n2", address, claim), Ok(2));
+    }
+}

@@ -1,0 +1,101 @@
+//! `acknowledged_is_kept`: an acknowledged change is never lost, and every later linearizable read sees it, on any
+//! node. Forced quorum is the one exception: it may lose what other nodes acknowledged.
+
+use clusreg::VecMap;
+use wolfden_engine::Lineage;
+use wolfden_engine::state::ClusterState;
+
+use super::{CheckContext, Violation};
+use crate::world::{Observation, World};
+
+/// The top-level hive key that scenario clients write to. Storm clients write to its subkeys.
+pub const KEY: &str = "Storm";
+
+/// The key and name under which a storm's client writes this numbered value. Values are spread over keys, because
+/// changing one with thousands is slow.
+#[must_use]
+pub fn value_location(number: u64) -> (String, String) {
+    let (outer, inner) = (number / 1_024, number / 32);
+    (format!("{KEY}\\{outer}\\{inner}"), format!("v{number}"))
+}
+
+/// Whether the hive contains the named value.
+pub(super) fn has_value(state: &ClusterState, name: &str) -> bool {
+    match name.strip_prefix('v').and_then(|number| number.parse().ok()).map(value_location) {
+        Some((key, name)) => state.hive.value(&key, &name).is_some(),
+        None => state.hive.value(KEY, name).is_some(),
+    }
+}
+
+/// Tracks acknowledged writes and the reads that must see them.
+#[derive(Debug, Default)]
+pub struct AcknowledgedWrites {
+    pending: VecMap<u64, String>,
+    /// In order, so that a read can record how many there were when it began.
+    acknowledged: Vec<String>,
+    pending_reads: VecMap<u64, usize>,
+    lineage: Lineage,
+    force_count: u64,
+}
+
+impl AcknowledgedWrites {
+    /// Records that a client submitted a write of the value `name`, with this ticket.
+    pub fn on_write(&mut self, ticket: u64, name: String) {
+        self.pending.insert(ticket, name);
+    }
+
+    /// Records that a client requested a linearizable read, with this ticket.
+    pub fn on_read(&mut self, ticket: u64) {
+        self.pending_reads.insert(ticket, self.acknowledged.len());
+    }
+
+    /// How many writes were acknowledged.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.acknowledged.len()
+    }
+
+    pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
+        if self.force_count != cx.world.force_count {
+            // A new lineage: what the previous one acknowledged may be lost, so it is no longer checked.
+            self.force_count = cx.world.force_count;
+            self.lineage = cx.world.machines.values().map(|m| m.lineage).max().unwrap_or_default();
+            self.acknowledged.clear();
+            self.pending_reads.clear();
+        }
+        for observation in cx.observations {
+            let (node, ticket, is_success) = match observation {
+                Observation::Reply { node, ticket, result } => (node, ticket, result.is_ok()),
+                Observation::Read { node, ticket, is_current } => (node, ticket, *is_current),
+                Observation::Notice { .. } | Observation::Action(_) => continue,
+            };
+            let is_current_lineage = cx.world.machines.get(node).is_some_and(|m| m.lineage == self.lineage);
+            let name = self.pending.remove(ticket);
+            let writes_before_read = self.pending_reads.remove(ticket);
+            if !is_success || !is_current_lineage {
+                continue;
+            }
+            self.acknowledged.extend(name);
+            let (Some(count), Some(state)) = (writes_before_read, cx.world.state_of(*node)) else { continue };
+            // Only the most recent writes are likely to be missing.
+            let recent = self.acknowledged.iter().take(count).rev().take(32);
+            if let Some(lost) = recent.into_iter().find(|name| !has_value(state, name)) {
+                let message = format!("a read at node {node} does not see '{lost}', which was acknowledged before it");
+                return Err(Violation::new("acknowledged_is_kept", message));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn check(&self, world: &World) -> Result<(), Violation> {
+        let mut states: Vec<_> = world.machines.keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
+        states.dedup_by_key(|(_, state)| std::ptr::from_ref(*state));
+        for (id, state) in states {
+            if let Some(lost) = self.acknowledged.iter().find(|name| !has_value(state, name)) {
+                let message = format!("the write of '{lost}' was acknowledged and is not on node {id}");
+                return Err(Violation::new("acknowledged_is_kept", message));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,38 @@
+//! `owner_durable`: ownership that a node acted on is durable. Nodes act for a group in log order: each acts on a later
+//! entry than the previous node did, despite any crashes in between.
+
+use clusreg::VecMap;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::Lineage;
+
+use super::{CheckContext, Violation};
+use crate::world::invariant_facts::Fact;
+
+/// Tracks which node last brought a resource of each group online, and at which log index.
+#[derive(Debug, Default)]
+pub struct DurableOwnership {
+    last_online_call: VecMap<(Lineage, Guid), (u64, NodeId)>,
+}
+
+impl DurableOwnership {
+    pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
+        for fact in cx.facts {
+            let Fact::Called(call) = fact else { continue };
+            if !call.is_online {
+                continue;
+            }
+            let group = call.group;
+            let (index, node) = (call.applied, call.node);
+            let last = self.last_online_call.entry((call.lineage, group)).or_insert((index, node));
+            if last.1 != node && index <= last.0 {
+                let message = format!(
+                    "node {node} acts for group {group} at entry {index}, node {} did so at entry {} before",
+                    last.1, last.0
+                );
+                return Err(Violation::new("owner_durable", message));
+            }
+            *last = (index.max(last.0), node);
+        }
+        Ok(())
+    }
+}

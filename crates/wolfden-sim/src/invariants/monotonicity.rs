@@ -1,0 +1,113 @@
+//! `only_forward`: these never decrease: a node's applied index and cluster time (corrections aside) within one
+//! incarnation; a store's term, commit index and confirmed promises within its lifetime; a resource's generation; and
+//! the ownership epoch of a device that was not wiped.
+
+use clusreg::{SharedMap, VecMap};
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::Lineage;
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::Resource;
+use wolfden_engine::state::limits::MAX_CLOCK_SKEW;
+
+use super::{CheckContext, Violation};
+use crate::machine::Machine;
+
+/// Remembers high-water marks.
+#[derive(Debug, Default)]
+pub struct Monotonicity {
+    nodes: VecMap<NodeId, IncarnationMarks>,
+    /// By voter, lineage, and the number of times the store was restored from a backup.
+    stores: VecMap<(VoterId, Lineage, u64), [u64; 3]>,
+    epochs: VecMap<Guid, (u64, u64)>,
+}
+
+/// The high-water marks of one incarnation of a service.
+#[derive(Debug, Default)]
+struct IncarnationMarks {
+    incarnation: u64,
+    applied: u64,
+    at: Time,
+    resources: SharedMap<Guid, Resource>,
+}
+
+impl Monotonicity {
+    pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
+        for machine in cx.changed_machines() {
+            self.check_store(machine)?;
+            self.check_node(machine)?;
+        }
+        for (id, device) in cx.world.devices() {
+            let current = (device.wipe_count, device.epoch.map_or(0, |e| e.number));
+            let before = self.epochs.insert(*id, current).unwrap_or_default();
+            if current < before {
+                return Err(regression("the ownership epoch of the quorum device", &before.1, &current.1));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_store(&mut self, machine: &Machine) -> Result<(), Violation> {
+        if machine.rejoining.is_some() {
+            // The node's store was discarded; its next store belongs to another voter.
+            return Ok(());
+        }
+        let hard = machine.stored.hard_state;
+        let last = machine.stored.snapshot.index;
+        let current = [hard.term, hard.commit, last];
+        let before = self.stores.entry((machine.voter, machine.lineage, machine.restore_count)).or_insert(current);
+        let names = ["the term of the store", "the commit index of the store", "the snapshot of the store"];
+        for (name, (current, before)) in names.iter().zip(current.iter().zip(before.iter())) {
+            if current < before {
+                return Err(regression(&format!("{name} of node {}", machine.id), before, current));
+            }
+        }
+        *before = current;
+        Ok(())
+    }
+
+    fn check_node(&mut self, machine: &Machine) -> Result<(), Violation> {
+        let Some(engine) = &machine.engine else { return Ok(()) };
+        let id = machine.id;
+        let marks = self.nodes.entry(id).or_default();
+        if machine.incarnation < marks.incarnation {
+            return Err(regression(&format!("the incarnation of node {id}"), &marks.incarnation, &machine.incarnation));
+        }
+        if marks.incarnation != machine.incarnation {
+            *marks = IncarnationMarks { incarnation: machine.incarnation, ..IncarnationMarks::default() };
+            if engine.term() < machine.confirmed.0 {
+                return Err(regression(
+                    &format!("the term promised by node {id}"),
+                    &machine.confirmed.0,
+                    &engine.term(),
+                ));
+            }
+        }
+        let state = engine.state();
+        if !engine.has_state() || state.applied == marks.applied {
+            return Ok(());
+        }
+        if state.applied < marks.applied {
+            return Err(regression(&format!("the applied index of node {id}"), &marks.applied, &state.applied));
+        }
+        marks.applied = state.applied;
+        // A larger step back is a correction of a wrong clock.
+        if state.at < marks.at && marks.at.since(state.at) <= MAX_CLOCK_SKEW {
+            return Err(regression(&format!("cluster time on node {id}"), &marks.at.0, &state.at.0));
+        }
+        marks.at = state.at;
+        for pair in marks.resources.diff(&state.resources) {
+            if let (Some(before), Some(resource)) = pair
+                && resource.generation < before.generation
+            {
+                let subject = format!("the generation of '{}' on node {id}", resource.config.name);
+                return Err(regression(&subject, &before.generation, &resource.generation));
+            }
+        }
+        marks.resources = state.resources.clone();
+        Ok(())
+    }
+}
+
+fn regression(subject: &str, before: &u64, current: &u64) -> Violation {
+    Violation::new("only_forward", format!("{subject} went back from {before} to {current}"))
+}

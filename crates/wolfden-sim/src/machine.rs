@@ -1,0 +1,557 @@
+//! A simulated machine: the store, the service process, and the resources that its monitors run.
+//!
+//! The store keeps what was written to the disk, in order; a crash loses what had not reached it. Resources run in
+//! monitors, which are separate processes: when the service crashes or freezes they keep running until they notice it
+//! is gone or their lease expires, as in reality.
+
+use std::collections::VecDeque;
+
+use clusreg::VecMap;
+use wolfden_api::call::{Cause, EntryPoint, MonitorKey, Status, Timing};
+use wolfden_api::codes::win32::{ERROR_GEN_FAILURE, ERROR_MOD_NOT_FOUND, ERROR_SUCCESS};
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::replica::{StoredState, VoterId, Write};
+use wolfden_engine::{Engine, Lineage};
+
+use crate::world::START;
+use crate::world::arbitration::{Arbitration, HeldReservation};
+use crate::world::health_checks::{CheckFault, CheckState, HealthCheck};
+use crate::world::witness::HostedWitness;
+
+/// The maximum clock drift, in parts per million.
+pub const MAX_DRIFT: i64 = 1_000;
+/// How long after a false Online report IsAlive detects that the resource does not run.
+pub const FALSE_ONLINE_DETECTION_MS: u64 = 1_500;
+
+/// How a resource deviates from normal behaviour when called.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Behaviour {
+    /// The number of further Online calls that fail.
+    pub fail_online: u32,
+    /// The number of further Offline calls that fail.
+    pub fail_offline: u32,
+    /// Online never reports; it ends by PendingTimeout.
+    pub hang_online: bool,
+    /// Offline never reports; it ends by PendingTimeout.
+    pub hang_offline: bool,
+    /// Terminate never returns.
+    pub hang_terminate: bool,
+    /// Open fails.
+    pub fail_open: bool,
+    /// Online reports success and nothing runs; IsAlive notices later.
+    pub false_online: bool,
+    /// Extra report delay, ms. Reports arrive even if their call was aborted.
+    pub report_delay_ms: u64,
+    /// Every final report comes twice.
+    pub duplicate_reports: bool,
+    /// How long Online takes, ms.
+    pub online_ms: u64,
+    /// How long Offline takes, ms.
+    pub offline_ms: u64,
+    pub looks_alive: CheckFault,
+    pub is_alive: CheckFault,
+}
+
+impl Behaviour {
+    /// The fault of one of the two health checks.
+    pub fn check_mut(&mut self, check: HealthCheck) -> &mut CheckFault {
+        match check {
+            HealthCheck::LooksAlive => &mut self.looks_alive,
+            HealthCheck::IsAlive => &mut self.is_alive,
+        }
+    }
+}
+
+/// A resource opened in a monitor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Instance {
+    /// The monitor it is in.
+    pub monitor: MonitorKey,
+    /// It is running, at least in part.
+    pub is_running: bool,
+    /// It has reported Online, and has not stopped since.
+    pub is_online: bool,
+    /// Offline or Terminate has been called, and has not finished.
+    pub is_stopping: bool,
+    /// It has reported Online and does not run.
+    pub is_falsely_online: bool,
+    /// The generation and kind of the call in progress.
+    pub call: Option<(u64, CallKind)>,
+    /// The generation of the last call of Online: a failure that was found before it is not reported after it.
+    pub online_generation: u64,
+    /// When it last reported Online, in world time. The intervals of the health checks count from then.
+    pub online_since: Time,
+    pub health_check: CheckState,
+    pub timing: Timing,
+}
+
+impl Instance {
+    /// An instance that has just been opened.
+    #[must_use]
+    pub fn new(monitor: MonitorKey, timing: Timing) -> Instance {
+        Instance {
+            monitor,
+            is_running: false,
+            is_online: false,
+            is_stopping: false,
+            is_falsely_online: false,
+            call: None,
+            online_generation: 0,
+            online_since: START,
+            health_check: CheckState::Unscheduled,
+            timing,
+        }
+    }
+
+    /// Whether a health check has been called and will never return.
+    #[must_use]
+    pub fn is_hung(&self) -> bool {
+        matches!(self.health_check, CheckState::Hung { .. })
+    }
+
+    /// Whether a call has to wait for a health check that hangs. Only Terminate may overlap another entry point
+    /// (reference 01.3), and the others named here do not enter the library.
+    fn blocks(&self, entry: &EntryPoint) -> bool {
+        self.is_hung() && !matches!(entry, EntryPoint::Terminate | EntryPoint::Cancel | EntryPoint::Configure(_))
+    }
+
+    /// Stops the resource instance completely.
+    pub fn stop(&mut self) {
+        self.is_running = false;
+        self.is_online = false;
+        self.is_stopping = false;
+        self.is_falsely_online = false;
+    }
+}
+
+/// The kind of call in progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CallKind {
+    Online,
+    Offline,
+}
+
+/// One machine.
+pub struct Machine {
+    pub id: NodeId,
+    pub name: String,
+    /// The id of its store.
+    pub voter: VoterId,
+    /// What is on its disk.
+    pub stored: StoredState,
+    /// Written but not durable: (number, writes, when it will be durable).
+    pub pending_writes: VecDeque<(u64, Vec<Write>, Time)>,
+    /// The service process; `None` while it is not running.
+    pub engine: Option<Engine>,
+    /// Frozen (SIGSTOP): the service does nothing, but its resources run until the lease expires.
+    pub frozen: bool,
+    /// Its monitors and resources are frozen together with the service, so they neither serve clients nor defend devices.
+    pub is_suspended: bool,
+    /// Which incarnation of the service.
+    pub incarnation: u64,
+    /// Online resources that died with their monitor, not yet reported to the service.
+    pub unreported_losses: clusreg::VecSet<Guid>,
+    /// Resources that failed spontaneously since they last came online. The cluster finds out shortly afterwards.
+    pub unreported_failures: clusreg::VecSet<Guid>,
+    /// Resources in monitors.
+    pub instances: VecMap<Guid, Instance>,
+    /// The resources that have outlived the service, and when their monitors' leases expire, in world time.
+    pub isolated_until: VecMap<Guid, Time>,
+    /// The machine's clock offset, ms.
+    pub skew: i64,
+    /// Its local time is UTC plus this much.
+    pub utc_offset_minutes: i16,
+    /// How much faster than the world's the machine's clock runs, parts per million, up to [`MAX_DRIFT`] either way.
+    pub drift: i64,
+    /// The service stopped on request.
+    pub stopped: bool,
+    /// The cluster was healed while the service was stopping.
+    pub restarts_after_stop: bool,
+    /// The lineage of the store.
+    pub lineage: Lineage,
+    /// Maximum extra write latency, ms.
+    pub extra_disk_latency_ms: u64,
+    /// The time for which a check of the watchdog has been scheduled.
+    pub(crate) next_watchdog_check: Option<Time>,
+    /// Writes fail; the first failure stops the service.
+    pub disk_fails: bool,
+    /// The (term, commit) reported to the engine as durable.
+    pub confirmed: (u64, u64),
+    /// The last commit index reported to the invariants.
+    pub recorded_commit: u64,
+    /// The end of its log at service start. Entries up to here may be reported again.
+    pub replay_end: u64,
+    /// The last term in which it was recorded as leader.
+    pub recorded_leader_term: u64,
+    /// The store before its last batch, for a sabotage.
+    pub previous_store: Option<Box<StoredState>>,
+    /// A backup of the store, with its voter id and lineage.
+    pub backup: Option<Box<(VoterId, Lineage, StoredState)>>,
+    /// How many times a backup was restored.
+    pub restore_count: u64,
+    /// Its store is a backup, and the cluster has not noticed yet.
+    pub is_rolled_back: bool,
+    /// When the service was thawed last, world time.
+    pub thawed_at: Time,
+    /// Quorum devices that the monitors of this machine defend.
+    pub reservations: VecMap<Guid, HeldReservation>,
+    /// Quorum devices that they are arbitrating for.
+    pub arbitrations: VecMap<Guid, Arbitration>,
+    /// The witness's store that the service holds, or is about to take.
+    pub hosted_witness: Option<HostedWitness>,
+    /// Set while it rejoins with an empty store.
+    pub rejoining: Option<Rejoining>,
+}
+
+/// The state of a machine that rejoins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rejoining {
+    /// Identifies this attempt.
+    pub attempt: u64,
+    /// The lineage reported to it.
+    pub lineage: Lineage,
+    /// The node to join through.
+    pub via: NodeId,
+    /// The pending request: its ticket, target node, incarnation and time.
+    pub pending_request: Option<(u64, NodeId, u64, Time)>,
+}
+
+/// A status that a monitor will report, and when.
+#[derive(Clone, Debug, PartialEq)]
+pub struct StatusReport {
+    /// When, world time.
+    pub at: Time,
+    pub resource: Guid,
+    /// The generation of the call.
+    pub generation: u64,
+    pub status: Status,
+    /// A misbehaving library sends it although its call was aborted.
+    pub is_stray: bool,
+}
+
+impl Machine {
+    /// A machine whose service has never run.
+    #[must_use]
+    pub fn new(id: NodeId, name: &str, voter: VoterId, stored: StoredState) -> Machine {
+        Machine {
+            id,
+            name: name.to_owned(),
+            voter,
+            stored,
+            pending_writes: VecDeque::new(),
+            engine: None,
+            frozen: false,
+            is_suspended: false,
+            incarnation: 0,
+            unreported_losses: clusreg::VecSet::new(),
+            unreported_failures: clusreg::VecSet::new(),
+            instances: VecMap::new(),
+            isolated_until: VecMap::new(),
+            skew: 0,
+            utc_offset_minutes: 0,
+            drift: 0,
+            stopped: false,
+            restarts_after_stop: false,
+            lineage: Lineage::default(),
+            extra_disk_latency_ms: 0,
+            next_watchdog_check: None,
+            disk_fails: false,
+            confirmed: (0, 0),
+            recorded_commit: 0,
+            replay_end: 0,
+            recorded_leader_term: 0,
+            previous_store: None,
+            backup: None,
+            restore_count: 0,
+            is_rolled_back: false,
+            thawed_at: Time(0),
+            reservations: VecMap::new(),
+            arbitrations: VecMap::new(),
+            hosted_witness: None,
+            rejoining: None,
+        }
+    }
+
+    /// The machine's own clock at a world time.
+    #[must_use]
+    pub fn clock(&self, world: Time) -> Time {
+        Time(self.monotonic_ms(world).saturating_add_signed(self.skew))
+    }
+
+    /// The machine's monotonic clock at a world time, ms: it drifts but never jumps.
+    #[must_use]
+    pub fn monotonic_ms(&self, world: Time) -> u64 {
+        let since = i64::try_from(world.since(START).0).unwrap_or(i64::MAX);
+        world.0.saturating_add_signed(since.saturating_mul(self.drift) / 1_000_000)
+    }
+
+    /// The first world time at which the machine's clock shows this.
+    #[must_use]
+    pub fn to_world_time(&self, local: Time) -> Time {
+        let monotonic = local.0.saturating_add_signed(-self.skew);
+        if self.drift == 0 {
+            return Time(monotonic).max(START);
+        }
+        let since = i64::try_from(monotonic.saturating_sub(START.0)).unwrap_or(i64::MAX);
+        let since = i128::from(since) * 1_000_000 / i128::from(1_000_000 + self.drift);
+        // A little early; the loop finds the exact millisecond.
+        let mut world = Time(START.0 + u64::try_from(since).unwrap_or(0).saturating_sub(2));
+        while self.clock(world) < local {
+            world.0 += 1;
+        }
+        world
+    }
+
+    /// Is the service running and not frozen?
+    #[must_use]
+    pub fn is_responsive(&self) -> bool {
+        self.engine.is_some() && !self.frozen
+    }
+
+    /// Whether its service holds a lease at this world time. A frozen one may.
+    #[must_use]
+    pub fn holds_lease(&self, now: Time) -> bool {
+        self.engine.as_ref().is_some_and(|engine| engine.is_quorate(self.clock(now)))
+    }
+
+    /// Whether its service is responsive and holds a lease at this world time.
+    #[must_use]
+    pub fn is_quorate(&self, now: Time) -> bool {
+        self.is_responsive() && self.holds_lease(now)
+    }
+
+    /// Whether its service believes that it is the raft leader.
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        self.engine.as_ref().is_some_and(Engine::is_leader)
+    }
+
+    /// Delivers an engine call to the monitor. Returns what it will report, with the delay in ms.
+    pub fn call(
+        &mut self,
+        resource: Guid,
+        monitor: MonitorKey,
+        generation: u64,
+        entry: &EntryPoint,
+        behaviour: &mut Behaviour,
+    ) -> Vec<(u64, Status)> {
+        let failed = |call: &str| {
+            Status::Failed(wolfden_api::call::Cause::CallFailed {
+                call: call.to_owned(),
+                code: ERROR_GEN_FAILURE,
+                message: "the simulated resource was told to fail".to_owned(),
+            })
+        };
+        let timeout = |call: &str, limit: u64| {
+            Status::Failed(wolfden_api::call::Cause::PendingTimeout {
+                call: call.to_owned(),
+                limit_ms: u32::try_from(limit).unwrap_or(u32::MAX),
+            })
+        };
+        if let Some(instance) = self.instances.get_mut(&resource) {
+            instance.is_stopping |= matches!(entry, EntryPoint::Offline | EntryPoint::Terminate);
+            if instance.blocks(entry) {
+                return Vec::new();
+            }
+        }
+        match entry {
+            EntryPoint::Open(spec) => {
+                if behaviour.fail_open {
+                    let message = "the simulated library cannot be loaded".to_owned();
+                    return vec![(1, Status::OpenFailed { code: ERROR_MOD_NOT_FOUND, message })];
+                }
+                self.instances.insert(resource, Instance::new(monitor, spec.timing));
+                vec![(1, Status::Opened)]
+            }
+            // A simulated resource completes every call that it has begun, and never vetoes.
+            EntryPoint::Cancel | EntryPoint::Arbitrate | EntryPoint::Release => Vec::new(),
+            EntryPoint::CheckDrain => vec![(1, Status::DrainAnswered { code: ERROR_SUCCESS })],
+            EntryPoint::Configure(timing) => {
+                if let Some(instance) = self.instances.get_mut(&resource) {
+                    instance.timing = *timing;
+                }
+                Vec::new()
+            }
+            EntryPoint::Close => {
+                self.instances.remove(&resource);
+                vec![(1, Status::Closed)]
+            }
+            EntryPoint::Online => {
+                self.unreported_failures.remove(&resource);
+                let Some(instance) = self.instances.get_mut(&resource) else { return Vec::new() };
+                instance.stop();
+                instance.is_running = true;
+                instance.call = Some((generation, CallKind::Online));
+                instance.online_generation = generation;
+                if behaviour.hang_online {
+                    let limit = instance.timing.pending_timeout.0;
+                    return vec![(1, Status::OnlinePending { checkpoint: 1 }), (1 + limit, timeout("Online", limit))];
+                }
+                if behaviour.fail_online > 0 {
+                    behaviour.fail_online -= 1;
+                    return vec![(behaviour.online_ms, failed("Online"))];
+                }
+                if behaviour.false_online {
+                    instance.is_running = false;
+                    instance.is_falsely_online = true;
+                    let detected = Status::Failed(wolfden_api::call::Cause::IsAlive);
+                    return vec![
+                        (behaviour.online_ms, Status::Online),
+                        (behaviour.online_ms + FALSE_ONLINE_DETECTION_MS, detected),
+                    ];
+                }
+                vec![(behaviour.online_ms, Status::Online)]
+            }
+            EntryPoint::Offline => {
+                let Some(instance) = self.instances.get_mut(&resource) else { return vec![(1, Status::Offline)] };
+                instance.call = Some((generation, CallKind::Offline));
+                if behaviour.hang_offline {
+                    let limit = instance.timing.pending_timeout.0;
+                    return vec![(1, Status::OfflinePending { checkpoint: 1 }), (1 + limit, timeout("Offline", limit))];
+                }
+                if behaviour.fail_offline > 0 {
+                    behaviour.fail_offline -= 1;
+                    return vec![(behaviour.offline_ms, failed("Offline"))];
+                }
+                vec![(behaviour.offline_ms, Status::Offline)]
+            }
+            EntryPoint::Terminate => {
+                let Some(instance) = self.instances.get_mut(&resource) else { return vec![(1, Status::Terminated)] };
+                instance.call = None;
+                if behaviour.hang_terminate { Vec::new() } else { vec![(2, Status::Terminated)] }
+            }
+        }
+    }
+
+    /// Emits a report from the monitor, unless its call was aborted. True if the engine receives it.
+    pub fn apply_report(&mut self, report: &StatusReport) -> bool {
+        // While the service is frozen, a duplicate can overtake the report that ends its call. Then it ends the call itself.
+        let call = self.instances.get(&report.resource).and_then(|instance| instance.call);
+        if report.is_stray && call.is_none_or(|(generation, _)| generation != report.generation) {
+            return true;
+        }
+        let Some(instance) = self.instances.get_mut(&report.resource) else {
+            return match report.status {
+                Status::Closed
+                | Status::OpenFailed { .. }
+                | Status::Terminated
+                | Status::Offline
+                | Status::Arbitrated { .. }
+                | Status::DrainAnswered { .. }
+                | Status::Released { .. } => true,
+                Status::Opened
+                | Status::OnlinePending { .. }
+                | Status::Online
+                | Status::OfflinePending { .. }
+                | Status::OfflineDeclined { .. }
+                | Status::Failed(_) => false,
+            };
+        };
+        let is_current_call = instance.call.is_some_and(|(generation, _)| generation == report.generation);
+        match report.status {
+            Status::OnlinePending { .. } | Status::OfflinePending { .. } => is_current_call,
+            Status::Online => {
+                if is_current_call {
+                    instance.call = None;
+                    instance.is_online = true;
+                    instance.online_since = report.at;
+                }
+                is_current_call
+            }
+            Status::OfflineDeclined { .. } => {
+                if is_current_call {
+                    instance.call = None;
+                    instance.is_online = true;
+                    instance.is_stopping = false;
+                }
+                is_current_call
+            }
+            // The monitor terminated the resource when the lease expired; this is the delayed report of that.
+            Status::Failed(wolfden_api::call::Cause::LeaseLost) => true,
+            Status::Offline | Status::Failed(_) => {
+                // A failure outside a call is spontaneous.
+                let cause = match &report.status {
+                    Status::Failed(Cause::Explained { cause, .. }) => Some(&**cause),
+                    Status::Failed(cause) => Some(cause),
+                    _not_a_failure => None,
+                };
+                let is_spontaneous = matches!(
+                    cause,
+                    Some(
+                        Cause::IsAlive
+                            | Cause::EventSignalled
+                            | Cause::Reported { .. }
+                            | Cause::CannotComeOnline { .. }
+                            | Cause::Misbehaved { .. }
+                    )
+                );
+                let is_since_last_online = report.generation >= instance.online_generation;
+                let is_idle = instance.call.is_none() && (instance.is_running || instance.is_falsely_online);
+                let is_accepted = is_current_call || (is_spontaneous && is_since_last_online && is_idle);
+                if is_accepted && is_spontaneous {
+                    self.unreported_failures.insert(report.resource);
+                }
+                if is_accepted {
+                    instance.call = None;
+                    instance.stop();
+                }
+                is_accepted
+            }
+            Status::Terminated => {
+                instance.stop();
+                true
+            }
+            Status::Opened
+            | Status::OpenFailed { .. }
+            | Status::Closed
+            | Status::Arbitrated { .. }
+            | Status::DrainAnswered { .. }
+            | Status::Released { .. } => true,
+        }
+    }
+
+    /// Ends the monitors, with all their resources, reservations and arbitrations.
+    pub fn end_resources(&mut self) {
+        self.instances.clear();
+        self.unreported_losses.clear();
+        self.unreported_failures.clear();
+        self.reservations.clear();
+        self.arbitrations.clear();
+        self.isolated_until.clear();
+    }
+
+    /// Ends all resources but those still in isolation, once the monitors notice that the service is gone.
+    pub(crate) fn end_resources_unless_isolated(&mut self, now: Time) {
+        let (mut isolated, mut instances) =
+            (std::mem::take(&mut self.isolated_until), std::mem::take(&mut self.instances));
+        isolated.retain(|_, until| *until > now);
+        instances.retain(|id, _| isolated.contains_key(id));
+        self.end_resources();
+        (self.isolated_until, self.instances) = (isolated, instances);
+    }
+
+    /// The running resources that may continue in isolation, and until when, in world time.
+    pub(crate) fn isolation_deadlines(&self) -> impl Iterator<Item = (Guid, Time)> + '_ {
+        self.instances.iter().filter(|(_, instance)| instance.is_running).filter_map(|(id, instance)| {
+            let engine = self.engine.as_ref().filter(|engine| engine.isolation_period(instance.monitor).0 > 0)?;
+            Some((*id, self.to_world_time(engine.monitor_lease(instance.monitor)?)))
+        })
+    }
+
+    /// The store was replaced: discards what was recorded about it.
+    pub fn reset_recorded_progress(&mut self) {
+        self.confirmed = (0, 0);
+        self.recorded_commit = 0;
+        self.recorded_leader_term = 0;
+    }
+
+    /// Ends the service process, losing its unwritten data.
+    pub fn end_service(&mut self) {
+        self.engine = None;
+        self.restarts_after_stop = false;
+        self.frozen = false;
+        self.is_suspended = false;
+        self.pending_writes.clear();
+        self.hosted_witness = None;
+    }
+}

@@ -1,0 +1,206 @@
+//! A quorum device: a disk or a share that every machine can reach, as long as its storage path is not cut.
+//!
+//! It holds, each updated atomically: the reservation [`Reservation`], the witness's ownership [`Epoch`], host heartbeats and grace
+//! requests, and the witness's stores, one per lineage, voter id and epoch. The reservation rules are in [`wolfden_api::reservation`]; the world
+//! decides how and when a machine uses the device.
+
+use clusreg::VecMap;
+use wolfden_api::call::Cause;
+use wolfden_api::codes::events;
+use wolfden_api::codes::win32::ERROR_NOT_READY;
+use wolfden_api::failure_event::FailureEvent;
+use wolfden_api::object::Object;
+use wolfden_api::reservation::Reservation;
+use wolfden_api::{Guid, NodeId, Witness};
+use wolfden_engine::replica::{StoredState, VoterId};
+use wolfden_engine::state::ClusterState;
+use wolfden_engine::state::properties::LAB_HEARTBEAT_DELAY_MS;
+use wolfden_engine::{DeviceRecord, Lineage};
+
+pub use wolfden_api::reservation::ArbitrationTiming;
+
+/// Name of the simulated disk as a resource type.
+pub const DISK_TYPE: &str = "Simulated Disk";
+/// Name of the simulated share as a resource type.
+pub const SHARE_TYPE: &str = "Simulated Share";
+/// Name of the Cloud Witness type. Views recognize a cloud witness by it.
+pub const CLOUD_TYPE: &str = Witness::CLOUD_TYPE;
+/// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted takeovers.
+const MAX_STORES: usize = 4;
+
+/// The pair in the ownership file (docs/internals/witness.md).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Epoch {
+    /// Counts the takeovers, over all voters.
+    pub number: u64,
+    /// The owner.
+    pub node: NodeId,
+    /// The incarnation of the owner's service.
+    pub incarnation: u64,
+}
+
+/// The device.
+#[derive(Clone, Debug)]
+pub struct Device {
+    /// Disk or share.
+    pub kind: Witness,
+    /// Who has reserved it.
+    pub record: Reservation<NodeId>,
+    /// The version of `record`, raised with every write: what a compare-and-swap compares.
+    pub record_serial: u64,
+    /// Who hosts the witness.
+    pub epoch: Option<Epoch>,
+    /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage, because two
+    /// lineages forced at the same time assign the same id to different voters.
+    pub stores: VecMap<(Lineage, VoterId), VecMap<u64, StoredState>>,
+    /// The latest heartbeat of each of the newest epochs.
+    pub host_heartbeats: VecMap<u64, DeviceRecord>,
+    /// The latest request of each node.
+    pub grace_requests: VecMap<NodeId, DeviceRecord>,
+    /// How the reservation is defended and challenged.
+    pub timing: ArbitrationTiming,
+    /// Maximum access latency, ms; 0 is a healthy device.
+    pub max_latency_ms: u64,
+    /// Every access fails.
+    pub is_broken: bool,
+    /// How often it was wiped.
+    pub wipe_count: u64,
+    /// Nothing can be written to the witness's store; the small files still can.
+    pub is_full: bool,
+}
+
+impl Device {
+    /// An empty device.
+    #[must_use]
+    pub fn new(kind: Witness, timing: ArbitrationTiming) -> Device {
+        Device {
+            kind,
+            record: Reservation::default(),
+            record_serial: 0,
+            epoch: None,
+            stores: VecMap::new(),
+            host_heartbeats: VecMap::new(),
+            grace_requests: VecMap::new(),
+            timing,
+            max_latency_ms: 0,
+            is_broken: false,
+            wipe_count: 0,
+            is_full: false,
+        }
+    }
+
+    /// An empty device for a resource of a cluster, with the timing that its private properties give. Without those it has
+    /// a lab's if the heartbeats are a lab's, and otherwise that of Windows.
+    #[must_use]
+    pub fn for_resource(state: &ClusterState, resource: Guid, kind: Witness) -> Device {
+        let is_lab = state.config.same_subnet.delay.to_u32() == LAB_HEARTBEAT_DELAY_MS;
+        Device::new(kind, Device::configured_timing(state, resource, kind, is_lab))
+    }
+
+    /// The timing that a resource's private properties give; without those a lab's or that of Windows.
+    pub(crate) fn configured_timing(
+        state: &ClusterState,
+        resource: Guid,
+        kind: Witness,
+        is_lab: bool,
+    ) -> ArbitrationTiming {
+        let path = Object::Resource(resource).parameters_key();
+        let number = |name: &str| state.hive.dword(&path, name).map(u64::from).filter(|number| *number > 0);
+        let span_ms = |in_ms: &str, in_seconds: &str| number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000));
+        let (configured, lab, real) = match kind {
+            Witness::Disk => (
+                span_ms("ArbitrationIntervalMs", "DiskArbInterval").map(ArbitrationTiming::disk),
+                ArbitrationTiming::DISK,
+                ArbitrationTiming::REAL_DISK,
+            ),
+            Witness::FileShare | Witness::Cloud => (
+                span_ms("ArbitrationDelayMs", "ArbitrationDelay").map(ArbitrationTiming::share),
+                ArbitrationTiming::SHARE,
+                ArbitrationTiming::REAL_SHARE,
+            ),
+        };
+        configured.unwrap_or(if is_lab { lab } else { real })
+    }
+
+    /// The witness kind of the named resource type.
+    #[must_use]
+    pub fn kind_of(type_name: &str) -> Option<Witness> {
+        // Called for every instance of every node; comparing lengths first is cheaper.
+        let is_type =
+            |candidate: &str| candidate.len() == type_name.len() && wolfden_api::names::same(type_name, candidate);
+        if is_type(DISK_TYPE) {
+            Some(Witness::Disk)
+        } else if is_type(SHARE_TYPE) {
+            Some(Witness::FileShare)
+        } else {
+            None
+        }
+    }
+
+    /// Breaks the reservation, leaving the device with no holder.
+    pub fn clear_reservation(&mut self) {
+        self.record.clear();
+        self.record_serial += 1;
+    }
+
+    /// Erases the device, as if it had been replaced by a new one.
+    pub fn wipe(&mut self) {
+        self.clear_reservation();
+        self.epoch = None;
+        self.stores.clear();
+        self.host_heartbeats.clear();
+        self.grace_requests.clear();
+        self.wipe_count += 1;
+    }
+
+    /// Raises the ownership epoch, which fences the previous host of the witness.
+    pub fn raise_epoch(&mut self, node: NodeId, incarnation: u64) -> u64 {
+        let number = self.epoch.map_or(0, |e| e.number) + 1;
+        self.epoch = Some(Epoch { number, node, incarnation });
+        number
+    }
+
+    /// The ownership check: whether `epoch` is still the current one.
+    #[must_use]
+    pub fn is_owned(&self, epoch: Epoch) -> bool {
+        self.epoch == Some(epoch)
+    }
+
+    /// The newest complete store of a voter that is older than this epoch.
+    #[must_use]
+    pub fn newest_store(&self, voter: (Lineage, VoterId), before: u64) -> Option<(u64, &StoredState)> {
+        self.stores.get(&voter)?.range(..before).next_back().map(|(epoch, stored)| (*epoch, stored))
+    }
+
+    /// Registers a completely copied store under its epoch, and drops the oldest stores.
+    pub fn add_store(&mut self, voter: (Lineage, VoterId), epoch: u64, stored: StoredState) {
+        let stores = self.stores.entry(voter).or_default();
+        stores.insert(epoch, stored);
+        while stores.len() > MAX_STORES {
+            stores.pop_first();
+        }
+    }
+}
+
+impl Device {
+    /// Adds to a failure the event that the built-in type logs for it. `cause` is that of a failed Online or of a lost device.
+    pub(crate) fn explain(&self, cause: Cause, text: &str) -> Cause {
+        let (problem, event) = match (self.kind, cause.code()) {
+            (Witness::Cloud, Some(ERROR_NOT_READY)) => {
+                ("the cloud witness cannot be reached", events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE)
+            }
+            (Witness::FileShare, None) => ("the file share witness was lost", events::RES_FSW_ALIVEFAILURE),
+            (Witness::FileShare, Some(_)) => {
+                ("the file share witness failed to arbitrate", events::RES_FSW_ARBITRATEFAILURE)
+            }
+            (Witness::Disk, None) => ("ownership of the disk was lost", events::RES_DISK_RESERVATION_LOST),
+            (Witness::Disk, Some(ERROR_NOT_READY)) => ("the disk was not found", events::RES_DISK_MISSING),
+            (Witness::Disk, Some(_)) | (Witness::Cloud, _) => return cause,
+        };
+        Cause::Explained {
+            message: format!("{problem}: {text}"),
+            event: Some(FailureEvent::new(event, &[])),
+            cause: Box::new(cause),
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! Scenarios: documentation that runs.
+//!
+//! A scenario file describes a cluster, what happens to it, and what is expected. Its human-readable log follows a
+//! `---` line. [`run`] runs the scenario in the simulated world, checks every expectation and all
+//! [`invariants`](crate::invariants), and compares the log.
+//!
+//! ```text
+//! # The owner of a group dies; another node takes it over.
+//! nodes 3
+//! group Web on n1
+//! resource App in Web
+//! online Web
+//! begin
+//! kill n1
+//! until Web is Online on n2 within 10s
+//! expect event 1135
+//! ```
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`script`] | the parsed scenario |
+//! | `parse`, `tokens`, `syntax_error` | parsing it |
+//! | `runner` | running it, on any [`Runner`] |
+//! | `transcript`, [`log_entry`] | its log |
+//! | `sim_runner` | the simulated runner: actions and conditions |
+//! | `testbed_runner` | the runner for a witness that is used `by hand` |
+//! | [`split_brain`] | how long a group ran twice after a forced quorum |
+//! | [`golden`] | the expected log |
+
+pub mod golden;
+pub mod log_entry;
+mod parse;
+mod runner;
+pub mod script;
+mod sim_runner;
+pub mod split_brain;
+mod syntax_error;
+mod testbed_runner;
+mod tokens;
+mod transcript;
+
+pub use parse::{
+    DEFAULT_UNTIL_TIMEOUT, Keyword, MAX_SCRIPT_LINES, MAX_SCRIPT_NODES, Names, complete, keywords, parse, parse_line,
+    parse_steps, syntax_lines,
+};
+pub use runner::{Runner, run_script};
+pub use sim_runner::error::{Mismatch, SimError, describe_votes, describe_witness};
+pub use sim_runner::{CapturedNotice, SimRunner};
+pub use tokens::{parse_duration, quote_name, split_words, strip_comment};
+pub use transcript::Transcript;
+
+use log_entry::Entry;
+use script::{Script, Setup, StepKind};
+use wolfden_view::history::History;
+
+use serde::Serialize;
+
+use testbed_runner::TestbedRunner;
+
+use crate::Replicas;
+use crate::arbitration::Loader;
+use crate::arbitration::sequence::Sequence;
+
+/// The groups that every cluster has.
+pub const CORE_GROUPS: [&str; 2] = ["Cluster Group", "Available Storage"];
+
+/// The maximum size of a scenario file.
+pub const MAX_SCENARIO_BYTES: usize = 64 << 20;
+
+/// A problem in a scenario, as its report shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Failure {
+    /// The scenario line, from 1. For the expected log, the line of its marker.
+    pub line: usize,
+    /// The column of a parse error, from 1.
+    pub column: Option<usize>,
+    /// What is wrong, and what is true or was expected instead.
+    pub text: String,
+}
+
+impl std::fmt::Display for Failure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.column {
+            Some(column) => write!(f, "line {}, column {column}: {}", self.line, self.text),
+            None => write!(f, "line {}: {}", self.line, self.text),
+        }
+    }
+}
+
+impl std::error::Error for Failure {}
+
+impl Failure {
+    /// A failure of a whole line.
+    #[must_use]
+    pub fn at(line: usize, text: String) -> Failure {
+        Failure { line, column: None, text }
+    }
+}
+
+/// Failures in one line, for an error message.
+#[must_use]
+pub fn join_failures(failures: &[Failure]) -> String {
+    failures.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
+}
+
+/// How a scenario went.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// All expectations were met.
+    Passed,
+    /// An expectation failed.
+    Failed,
+    /// The file cannot be parsed; nothing was run.
+    Unreadable,
+}
+
+/// What [`run`] returns.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    pub verdict: Verdict,
+    /// `None` if the runner did not record one, or `begin` was not reached.
+    pub history: Option<RunHistory>,
+    /// Instead of a history, if the witness is used `by hand`.
+    pub sequence: Option<Sequence>,
+    /// The actions and notices since `begin`.
+    pub entries: Vec<Entry>,
+    /// The entries as lines; [`golden::with_log`] puts them into the file.
+    pub log: Vec<String>,
+    /// The failures; empty if it passed. If there is a `diff`, the last one reports it.
+    pub failures: Vec<Failure>,
+    /// The diff against the expected log, `-` expected, `+` actual. `None` if they are equal or were not compared.
+    pub diff: Option<String>,
+}
+
+/// What ran where and when in a scenario. As JSON, it is what the chart of a report is drawn from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct RunHistory {
+    /// When `begin` was reached, by the clock of the history. That of a lab begins earlier, with the setup.
+    pub began: u64,
+    pub history: History,
+}
+
+impl Report {
+    /// The report of a file that cannot be read, parsed or run.
+    #[must_use]
+    pub fn unreadable(failures: Vec<Failure>) -> Report {
+        let (entries, log) = (Vec::new(), Vec::new());
+        Report { verdict: Verdict::Unreadable, history: None, sequence: None, entries, log, failures, diff: None }
+    }
+
+    /// The report of a scenario that `runner` has run. Its log is compared separately.
+    #[must_use]
+    pub fn from_runner(failures: Vec<Failure>, runner: &impl Runner) -> Report {
+        let entries = runner.entries().to_vec();
+        let log = entries.iter().flat_map(Entry::lines).collect();
+        let verdict = if failures.is_empty() { Verdict::Passed } else { Verdict::Failed };
+        Report { verdict, history: runner.run_history(), sequence: None, entries, log, failures, diff: None }
+    }
+}
+
+/// Parses the script part of a scenario file's text.
+///
+/// # Errors
+/// The parse errors.
+pub fn parse_file(text: &str) -> Result<Script, Vec<Failure>> {
+    if text.len() > MAX_SCENARIO_BYTES {
+        return Err(vec![Failure::at(1, format!("a scenario file can have at most {MAX_SCENARIO_BYTES} bytes"))]);
+    }
+    parse(golden::split(text).0)
+}
+
+/// Scenarios with more nodes or resources run with [`Replicas::Shared`]: checking every node's whole state after each
+/// entry takes time proportional to nodes x resources x entries.
+const MAX_INDEPENDENT_NODES: u32 = 16;
+const MAX_INDEPENDENT_RESOURCES: usize = 200;
+
+fn replicas_for(script: &Script) -> Replicas {
+    let kinds = || script.steps.iter().map(|step| &step.kind);
+    let resources = kinds().filter(|kind| matches!(kind, StepKind::Setup(Setup::Resource { .. }))).count();
+    let has_many_nodes = kinds()
+        .any(|kind| matches!(kind, StepKind::Setup(Setup::Nodes { count, .. }) if *count > MAX_INDEPENDENT_NODES));
+    if has_many_nodes || resources > MAX_INDEPENDENT_RESOURCES { Replicas::Shared } else { Replicas::Independent }
+}
+
+/// Runs the text of a scenario file in the simulated world and compares the log, if the file has one. The same text
+/// gives the same report on every machine. Called by the tests and by `cluster scenario run`.
+#[must_use]
+pub fn run(text: &str) -> Report {
+    run_with(text, None, |script| SimRunner::new(replicas_for(script)))
+}
+
+/// Like [`run`], where the type of a `witness` line can be loaded.
+#[must_use]
+pub fn run_with_loader(text: &str, loader: Loader) -> Report {
+    run_with(text, Some(loader), |script| SimRunner::new(replicas_for(script)))
+}
+
+/// Like [`run`] or [`run_with_loader`], and slower: the report has a history.
+#[must_use]
+pub fn run_with_history(text: &str, loader: Option<Loader>) -> Report {
+    run_with(text, loader, |script| {
+        let mut runner = SimRunner::new(replicas_for(script));
+        runner.record_history();
+
+        runner
+    })
+}
+
+/// Like [`run`], on a runner that is made for the parsed script.
+#[must_use]
+pub fn run_with<R: Runner>(text: &str, loader: Option<Loader>, new_runner: impl FnOnce(&Script) -> R) -> Report {
+    let mut script = match parse_file(text) {
+        Ok(script) => script,
+        Err(failures) => return Report::unreadable(failures),
+    };
+    if let Some(loader) = &loader
+        && let Err(failure) = script.load_witness(loader)
+    {
+        return Report::unreadable(vec![failure]);
+    }
+    let mut report = if script.is_by_hand() {
+        let mut runner = TestbedRunner::default();
+        let failures = run_script(&script, &mut runner);
+        Report { sequence: runner.sequence(), ..Report::from_runner(failures, &runner) }
+    } else {
+        let mut runner = new_runner(&script);
+        Report::from_runner(run_script(&script, &mut runner), &runner)
+    };
+    let (script_text, expected) = golden::split(text);
+    report.diff = expected.and_then(|expected| golden::diff(&expected, &report.log));
+    if report.diff.is_some() {
+        let line = script_text.lines().count() + 1;
+        report.failures.push(Failure::at(line, "the log differs from the expected log".to_owned()));
+        report.verdict = Verdict::Failed;
+    }
+    report
+}

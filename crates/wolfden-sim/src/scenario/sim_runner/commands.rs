@@ -1,0 +1,145 @@
+//! Runs an administrator's commands in the simulated world.
+
+use wolfden_api::codes::win32;
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Guid, Millis, Refusal, RequestError, Time, built_in_values};
+use wolfden_engine::state::{ClusterState, Command};
+use wolfden_view::SettleStatus;
+use wolfden_view::admin_command::verbs::{Assign, LabChange, NodeChange, ObjectChange, ResourceChange};
+use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
+
+use super::SimRunner;
+use super::error::SimError;
+use crate::fault::Fault;
+use crate::scenario::Runner;
+use crate::scenario::parse::shell_commands::MAX_WAIT;
+use crate::world::World;
+
+/// How long a command waits until its new name can be looked up.
+const NAME_TIMEOUT: Millis = Millis(60_000);
+/// How often a command with `--wait` is tried while its object is busy.
+const RETRY_INTERVAL: Millis = Millis(250);
+
+impl SimRunner {
+    /// Submits a command to the node `from`, or to any node. The inner error is a refusal or an unknown outcome.
+    pub(super) fn run_command(
+        &mut self,
+        line: &CommandLine,
+        from: Option<&str>,
+    ) -> Result<Result<(), RequestError>, SimError> {
+        if let Some(preparation) = line.preparation()
+            && let Err(error) = self.run_command(&preparation, from)?
+        {
+            return Ok(Err(error));
+        }
+        let command = &line.command;
+        if let AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) = command {
+            let response = self.world()?.join(name);
+            self.observe()?;
+            return Ok(response.map(drop));
+        }
+        if *command == AdminCommand::StopCluster {
+            self.world()?.remember_resources();
+        }
+
+        let wait = Millis(u64::from(line.wait.unwrap_or(0)) * 1000);
+        let deadline = self.world()?.now + wait.min(MAX_WAIT);
+        if let Err(error) = self.submit_command(command, from, deadline)? {
+            return Ok(Err(error));
+        }
+
+        if let Some((kind, name)) = command.new_name() {
+            // The newest state may be that of another node than the one that answered.
+            let limit = self.world()?.now + NAME_TIMEOUT;
+            self.run_while(limit, |state| state.find_object(kind, name).is_err())?;
+        }
+        self.apply_to_machines(command)?;
+        if let Ok(state) = self.newest_state() {
+            let target = command.wait_target(state);
+            let is_stopping = *command == AdminCommand::StopCluster;
+            self.run_while(deadline, |state| is_stopping || target.settle_status(state) != SettleStatus::Settled)?;
+        }
+        Ok(Ok(()))
+    }
+
+    /// Submits a command, and repeats it until `deadline` while its object is busy.
+    fn submit_command(
+        &mut self,
+        command: &AdminCommand,
+        from: Option<&str>,
+        deadline: Time,
+    ) -> Result<Result<(), RequestError>, SimError> {
+        loop {
+            let response = match translate(self.world()?, command) {
+                Ok(translated) => self.submit(translated, from)?,
+                Err(error) => Err(error),
+            };
+            let now = self.world()?.now;
+            match response {
+                Err(RequestError::Refused(refusal)) if is_busy(&refusal) && now < deadline => {
+                    self.run_until(now + RETRY_INTERVAL)?
+                }
+                response => return Ok(response.map(drop)),
+            }
+        }
+    }
+
+    /// Carries out the part of an accepted command that is outside the replicated state.
+    fn apply_to_machines(&mut self, command: &AdminCommand) -> Result<(), SimError> {
+        if let AdminCommand::Node(NodeChange::Start(start)) = command {
+            let fault = Fault::from(start);
+            return self.inject_fault(&fault, &fault.to_string());
+        }
+        if let AdminCommand::Resource(ResourceChange::Create { name, .. })
+        | AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, .. })) = command
+            && let Ok(state) = self.newest_state().cloned()
+            && let Some(resource) = state.find_resource(name)
+        {
+            self.world()?.configure_device(&state, resource);
+        }
+        Ok(())
+    }
+
+    /// Runs the world while a node runs and the condition holds, but not beyond `limit`.
+    fn run_while(&mut self, limit: Time, condition: impl Fn(&ClusterState) -> bool) -> Result<(), SimError> {
+        while self.world()?.now < limit && self.newest_state().is_ok_and(&condition) && self.world()?.advance() {
+            self.observe()?;
+        }
+        Ok(())
+    }
+}
+
+fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, RequestError> {
+    let new_id = if command.new_name().is_some() { world.next_guid() } else { Guid(0) };
+    let state =
+        world.current_state().map_err(|_| RequestError::unknown("No node is running to handle the request."))?;
+
+    if let AdminCommand::SetQuorum(options) = command {
+        // A real cluster asks the resource what kind of witness it is.
+        let settings = options.settings(state);
+        let device = settings.witness(state)?.and_then(|witness| world.devices().get(&witness.id));
+        return Ok(settings.operation(state, device.map(|device| device.kind))?.into());
+    }
+
+    check_parameters(state, command)?;
+    let mut operations = command.operations(state, new_id, &[])?;
+    Ok(if operations.len() == 1 { operations.remove(0).into() } else { Command::batch(operations) })
+}
+
+/// Refuses the private properties that the library of the built-in types would refuse.
+fn check_parameters(state: &ClusterState, command: &AdminCommand) -> Result<(), Refusal> {
+    let (type_name, values) =
+        if let AdminCommand::Resource(ResourceChange::Create { resource_type: type_name, parameters, .. }) = command {
+            (type_name, parameters)
+        } else if let AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, values })) = command
+            && let Some(resource) = state.find_resource(name)
+        {
+            (&resource.config.type_name, values)
+        } else {
+            return Ok(());
+        };
+    let checked = assignments::to_pairs(values)
+        .iter()
+        .try_for_each(|(name, text)| built_in_values::check_typed(type_name, name, text));
+    checked.map_err(|reason| Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("{reason}.")))
+}

@@ -1,0 +1,147 @@
+//! Evaluates scenario conditions against the simulated world.
+
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::state::{ClusterState, NodeState};
+use wolfden_view::operational_log::{self, CurrentResource};
+
+use super::SimRunner;
+use super::error::Mismatch;
+use crate::scenario::script::Condition;
+use crate::world::World;
+
+impl SimRunner {
+    /// Evaluates a condition. `Err` describes the actual state.
+    pub(super) fn evaluate(&self, condition: &Condition) -> Result<(), Mismatch> {
+        let world = self.world.as_ref().ok_or(Mismatch::NotFormed)?;
+        match condition {
+            Condition::Broken { invariant } => self.check_broken(invariant),
+            Condition::File { .. } => Err(Mismatch::NoFiles),
+            Condition::Settled => world.pending().map_or(Ok(()), |pending| Err(Mismatch::NotSettled(pending))),
+            Condition::Event { id, at, times } => {
+                let count = if operational_log::is_derived(*id) {
+                    let resources = world.newest_state().map(CurrentResource::all).unwrap_or_default();
+                    self.transcript.count_operational_events(*id, at.as_deref(), &resources)
+                } else {
+                    self.transcript.count_events(*id, at.as_deref())
+                };
+                let holds = times.map_or(count > 0, |times| count == times);
+                holds.then_some(()).ok_or(Mismatch::EventCount { id: *id, count })
+            }
+            Condition::Step { step, at } => {
+                let holds = self.transcript.count_steps(*step, at.as_deref()) > 0;
+                holds.then_some(()).ok_or(Mismatch::NoArbitrationStep(*step))
+            }
+            Condition::Volume { node, volume, state: expected } => {
+                let state = quorate_state(world)?;
+                let volume = state.find_group(volume).and_then(|group| state.shared_volume(group.id));
+                let actual = volume
+                    .zip(state.find_node(node))
+                    .map_or("not a shared volume", |(volume, node)| state.volume_state(volume, node.id).name());
+                if actual == expected { Ok(()) } else { Err(Mismatch::VolumeState(actual)) }
+            }
+            Condition::Runs { node, resource } => check_running(world, node, resource.as_deref()),
+            Condition::Node { node, state } => {
+                let actual = node_state_name(quorate_state(world)?, node)?;
+                (actual == state).then_some(()).ok_or_else(|| Mismatch::NodeState { node: node.clone(), state: actual })
+            }
+            Condition::State { name, state, on } => check_state(quorate_state(world)?, name, state, on.as_deref()),
+            Condition::Votes { nodes, witness } => check_votes(quorate_state(world)?, nodes, *witness),
+            Condition::Witness { on } => {
+                let state = quorate_state(world)?;
+                let actual = witness_host(state);
+                (actual == *on).then_some(()).ok_or(Mismatch::WitnessHost { host: actual })
+            }
+            Condition::Quorum { node, has_quorum: expected } => {
+                let machine = world.machines.values().find(|m| m.name == *node).ok_or(Mismatch::NoSuchMachine)?;
+                match (machine.is_quorate(world.now), expected) {
+                    (true, false) => Err(Mismatch::NodeHasQuorum { node: node.clone() }),
+                    (false, true) => Err(Mismatch::NodeLacksQuorum { node: node.clone() }),
+                    (true, true) | (false, false) => Ok(()),
+                }
+            }
+            Condition::Network { network, node, state } => {
+                let actual = network_state_name(quorate_state(world)?, network, node.as_deref())?;
+                (actual == state).then_some(()).ok_or(Mismatch::NetworkState { state: actual })
+            }
+            Condition::Outage { group, ordering, span } => {
+                let outage = world.outages().groups.into_iter().find(|outage| outage.name == *group);
+                let total_ms = outage.ok_or(Mismatch::OutageNotMeasured)?.total_ms;
+                (total_ms.cmp(&span.0) == *ordering).then_some(()).ok_or(Mismatch::Outage { total_ms })
+            }
+            Condition::SplitBrain { group, length } => {
+                Ok(self.transcript.split_brain().check(world.now, group.as_deref(), *length)?)
+            }
+            Condition::Write(expected) => match self.last_write {
+                Some(outcome) if outcome.matches(*expected) => Ok(()),
+                Some(outcome) => Err(Mismatch::LastWrite(outcome)),
+                None => Err(Mismatch::NoWrite),
+            },
+        }
+    }
+}
+
+fn node_state_name(state: &ClusterState, node: &str) -> Result<&'static str, Mismatch> {
+    let record = state.find_node(node).ok_or(Mismatch::NodeEvicted)?;
+    Ok(match record.state {
+        NodeState::Up if record.paused => "Paused",
+        NodeState::Up => "Up",
+        NodeState::Down => "Down",
+        NodeState::Joining => "Joining",
+    })
+}
+
+/// The state of a network, or of a node's interface on it.
+fn network_state_name(state: &ClusterState, name: &str, node: Option<&str>) -> Result<&'static str, Mismatch> {
+    let network = state.config.networks.iter().find(|network| wolfden_api::names::same(&network.name, name));
+    let network = network.ok_or_else(|| Mismatch::NetworkDeleted { name: name.to_owned() })?;
+    Ok(match node {
+        None => state.network_state(network).as_str(),
+        Some(node) => {
+            let node = state.find_node(node).ok_or(Mismatch::NodeEvicted)?;
+            state.interface_state(network, node.id).as_str()
+        }
+    })
+}
+
+/// Checks that exactly these nodes, and the witness if `witness`, have a vote.
+fn check_votes(state: &ClusterState, nodes: &[String], witness: bool) -> Result<(), Mismatch> {
+    let votes = state.votes();
+    let actual: Vec<String> =
+        votes.nodes.keys().filter(|id| votes.has_vote(**id)).map(|id| state.node_name(*id).clone()).collect();
+    let mut expected = nodes.to_vec();
+    expected.sort_by_key(|name| actual.iter().position(|p| p == name));
+    let holds = actual == expected && votes.witness_has_vote() == witness;
+    holds.then_some(()).ok_or_else(|| Mismatch::Votes { nodes: actual, witness: votes.witness_has_vote() })
+}
+
+fn witness_host(state: &ClusterState) -> Option<String> {
+    let host = state.quorum.witness.as_ref()?.host?;
+    state.nodes.get(&host.node).map(|n| n.config.name.clone())
+}
+
+fn quorate_state(world: &World) -> Result<&ClusterState, Mismatch> {
+    world.quorate_state().ok_or(Mismatch::NoQuorum)
+}
+
+fn check_state(state: &ClusterState, name: &str, expected: &str, on: Option<&str>) -> Result<(), Mismatch> {
+    let (actual, owner) = match (state.find_group(name), state.find_resource(name)) {
+        (Some(group), _) => (state.group_state(group.id).as_str(), group.owner),
+        (None, Some(resource)) => {
+            let owner = state.groups.get(&resource.group).map_or(NodeId(0), |g| g.owner);
+            (resource.state.client_name(), owner)
+        }
+        (None, None) => return Err(Mismatch::ObjectDeleted { name: name.to_owned() }),
+    };
+    let owner = state.node_name(owner);
+    let holds = actual == expected && on.is_none_or(|on| on == owner);
+    holds.then_some(()).ok_or_else(|| Mismatch::ObjectState { name: name.to_owned(), state: actual, owner })
+}
+
+/// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.
+fn check_running(world: &World, node: &str, resource: Option<&str>) -> Result<(), Mismatch> {
+    let machine = world.machines.values().find(|m| m.name == node).ok_or(Mismatch::NoSuchMachine)?;
+    let name = |id: &Guid| world.newest_state().map_or_else(|| id.to_string(), |s| s.resource_name(*id));
+    let running: Vec<String> = machine.instances.iter().filter(|(_, i)| i.is_running).map(|(id, _)| name(id)).collect();
+    let holds = resource.map_or(running.is_empty(), |expected| running.iter().any(|r| r == expected));
+    holds.then_some(()).ok_or_else(|| Mismatch::Running { node: node.to_owned(), resources: running })
+}

@@ -1,0 +1,140 @@
+//! Why a step of a scenario fails in the simulator.
+
+use wolfden_api::{Millis, RequestError};
+use wolfden_engine::ArbitrationStep;
+
+use super::MAX_STEPS;
+use crate::invariants::Violation;
+use crate::scenario::runner::describe_error;
+use crate::scenario::script::WriteOutcome;
+use crate::world::settle::Pending;
+
+/// The error of a [`SimRunner`](super::SimRunner). Its text continues the line of the step that failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SimError {
+    #[error("there are no nodes yet")]
+    NotFormed,
+    #[error("no node is running")]
+    NoNodeRuns,
+    #[error("there is no {noun} '{name}'")]
+    NotFound { noun: &'static str, name: String },
+    /// A request that builds the cluster did not succeed.
+    #[error("{}", describe_error(.0))]
+    Setup(RequestError),
+    #[error("{} ms of the scenario have already passed", .elapsed.0)]
+    MomentHasPassed { elapsed: Millis },
+    #[error("timed out after {} ms; {actual}", .timeout.0)]
+    Timeout { timeout: Millis, actual: Mismatch },
+    /// A condition that should hold does not.
+    #[error(transparent)]
+    Unmet(#[from] Mismatch),
+    /// A condition holds that should not.
+    #[error("{0}")]
+    UnexpectedlyMet(String),
+    #[error("the invariant {} was violated: {}", .0.invariant, .0.message)]
+    Violated(Violation),
+    #[error(
+        "the scenario is too long ({MAX_STEPS} steps); use slower heartbeats to simulate long periods, e.g. 'set \
+         SameSubnetDelay 2000 SameSubnetThreshold 120'"
+    )]
+    TooManySteps,
+    /// A resource names a type, but the world has no host for libraries.
+    #[error("no library is loaded here; run this scenario with wolfden-test")]
+    NoLibraryHost,
+    #[error("'{resource}' has no library and so no entry points; write e.g. '{resource} fails online'")]
+    NoEntryPoints { resource: String },
+    #[error("'{resource}' has a library; write 'fault RESOURCE Online fail CODE' and then 'fail RESOURCE'")]
+    HasLibrary { resource: String },
+    #[error("the cluster has no witness")]
+    NoWitness,
+    #[error("'{resource}' is not running anywhere, so it cannot fail")]
+    ResourceNotRunning { resource: String },
+    #[error("'{resource}' is not open on its owner, so it has no monitor there; wait until it is Online")]
+    NoMonitor { resource: String },
+    #[error("the service on {node} is running; kill or stop it first")]
+    ServiceRunning { node: String },
+    #[error(transparent)]
+    Arbitration(#[from] crate::arbitration::Error),
+    #[error("no library can be loaded here; run this scenario with `cluster scenario run` or wolfden-test")]
+    NoLoader,
+    #[error("this needs a custom witness; declare one with: witness NAME type TYPE library FILE")]
+    NoCustomWitness,
+    #[error("a scenario can have only one custom witness")]
+    SecondCustomWitness,
+    #[error("this needs a cluster, and a scenario whose witness is used 'by hand' has none; remove 'by hand'")]
+    NoCluster,
+    #[error("this needs a witness that is used 'by hand'; in a cluster, write 'kill' and 'start'")]
+    NotByHand,
+}
+
+/// What is true instead of a condition.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Mismatch {
+    #[error("there are no nodes yet")]
+    NotFormed,
+    #[error("no node has quorum, so the state is unknown")]
+    NoQuorum,
+    #[error("there is no such machine")]
+    NoSuchMachine,
+    #[error("it was evicted")]
+    NodeEvicted,
+    #[error("'{name}' no longer exists")]
+    ObjectDeleted { name: String },
+    #[error("network '{name}' no longer exists")]
+    NetworkDeleted { name: String },
+    #[error("{0}")]
+    NotSettled(Pending),
+    #[error("event {id} was logged {count} time(s)")]
+    EventCount { id: u32, count: usize },
+    #[error("there was no step {}", .0.as_str())]
+    NoArbitrationStep(ArbitrationStep),
+    #[error("{node} is {state}")]
+    NodeState { node: String, state: &'static str },
+    #[error("{name} is {state} on {owner}")]
+    ObjectState { name: String, state: &'static str, owner: String },
+    #[error("it is {state}")]
+    NetworkState { state: &'static str },
+    #[error("{}", describe_votes(.nodes, *.witness))]
+    Votes { nodes: Vec<String>, witness: bool },
+    #[error("{}", describe_witness(.host.as_deref()))]
+    WitnessHost { host: Option<String> },
+    #[error("{node} has quorum")]
+    NodeHasQuorum { node: String },
+    #[error("{node} has no quorum")]
+    NodeLacksQuorum { node: String },
+    #[error("{node} runs {}", join_or(.resources, "nothing"))]
+    Running { node: String, resources: Vec<String> },
+    #[error("it was unavailable for {total_ms} ms")]
+    Outage { total_ms: u64 },
+    #[error("outages are measured from 'begin' on, for your own groups that have resources")]
+    OutageNotMeasured,
+    #[error("simulated resources have no files; run this scenario with wolfden-test")]
+    NoFiles,
+    #[error(transparent)]
+    SplitBrain(#[from] crate::scenario::split_brain::SplitBrainMismatch),
+    #[error("broken so far: {}", join_or(.invariants, "none"))]
+    Broken { invariants: Vec<String> },
+    #[error("the last write was {0}")]
+    LastWrite(WriteOutcome),
+    #[error("nothing has been written yet; use 'write at NODE' first")]
+    NoWrite,
+    #[error("it is {0}")]
+    VolumeState(&'static str),
+}
+
+/// Describes who has a vote, for a failure message.
+#[must_use]
+pub fn describe_votes(nodes: &[String], witness: bool) -> String {
+    let voters: Vec<String> = nodes.iter().cloned().chain(witness.then(|| "witness".to_owned())).collect();
+    format!("the voters are {}", join_or(&voters, "nobody"))
+}
+
+/// Describes which node hosts the witness, for a failure message.
+#[must_use]
+pub fn describe_witness(host: Option<&str>) -> String {
+    host.map_or("no node hosts the witness".to_owned(), |host| format!("the witness is hosted on {host}"))
+}
+
+fn join_or(names: &[String], if_empty: &str) -> String {
+    if names.is_empty() { if_empty.to_owned() } else { names.join(", ") }
+}

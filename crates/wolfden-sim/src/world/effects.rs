@@ -1,0 +1,404 @@
+//! Executes engine effects in the world: writes, messages, resource calls, replies.
+
+use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
+use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_engine::replica::{EntryBody, Write};
+use wolfden_engine::state::SharedVolume;
+use wolfden_engine::state::{ClusterState, LogBatch};
+use wolfden_engine::{ApplyMode, Effect, Event, PeerBody, PeerMessage};
+use wolfden_view::history::Process;
+
+use super::events::SimEvent;
+use super::external_host::HostedCall;
+use super::health_checks::HealthCheck;
+use super::invariant_facts::Fact;
+use super::sites::follow_configuration;
+use super::{Observation, ObservationPoint, World};
+use crate::machine::{Behaviour, StatusReport};
+use crate::quorum_device::Device;
+
+/// DeadlockTimeout of simulated resources.
+pub const DEADLOCK_TIMEOUT: Millis = Millis(3_000);
+/// The delay of a duplicate report.
+const DUPLICATE_DELAY_MS: u64 = 7;
+/// The machine whose copies are altered by a sabotage.
+const TAMPERED_NODE: NodeId = NodeId(2);
+/// The machine that applies entries before they are committed, as the service does. The others do not, so `same_state`
+/// compares both ways.
+const APPLY_AHEAD_NODE: NodeId = NodeId(1);
+
+impl World {
+    /// Steps one engine and executes its effects.
+    pub(super) fn step(&mut self, id: NodeId, event: Event) {
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        let now = machine.clock(self.now);
+        let Some(engine) = &mut machine.engine else { return };
+        (self.steps, self.last_stepped) = (self.steps + 1, id);
+        // A real node checks its storage path periodically, and so notices a cut about as late.
+        let event = if engine.state().shared_volumes().next().is_none() {
+            event
+        } else {
+            let is_out_of_reach = |volume: SharedVolume<'_>| self.sites.path_to_device(&id, &volume.disk.id).is_none();
+            let is_cut = self.storage_cuts.contains(&id) || engine.state().shared_volumes().any(is_out_of_reach);
+            Event::Batch(vec![Event::StoragePath { is_cut }, event])
+        };
+        let effects = engine.step(now, event);
+        follow_configuration(&mut self.sites, engine.state());
+        if id == APPLY_AHEAD_NODE
+            && matches!(self.apply_mode, ApplyMode::Traced)
+            && let Some(job) = engine.next_apply_job()
+        {
+            engine.add_prepared(job.run());
+        }
+        let incarnation = machine.incarnation;
+        self.record_leader(id);
+        self.record_step(id, &effects);
+        for effect in effects {
+            let may_end_service = !matches!(effect, Effect::Notice(_) | Effect::Send { .. } | Effect::Call { .. });
+            self.execute_effect(id, effect);
+            // The disk failed and the service is gone: drop its remaining effects.
+            if may_end_service
+                && self.machines.get(&id).is_none_or(|m| m.engine.is_none() || m.incarnation != incarnation)
+            {
+                break;
+            }
+        }
+        self.notify_observer(ObservationPoint::Step);
+        self.run_watchdog(id);
+        let Some(machine) = self.machines.get(&id) else { return };
+        let Some(engine) = &machine.engine else { return };
+        if let Some(due) = engine.next_deadline() {
+            let due = machine.to_world_time(due).max(self.now + Millis(1));
+            if self.wakeups.get(&id).is_none_or(|at| due < *at || *at <= self.now) {
+                self.wakeups.insert(id, due);
+                self.schedule(due, SimEvent::Wake { node: id, incarnation });
+            }
+        }
+    }
+
+    /// Kills the monitors whose resources have not terminated by their fence deadline, and schedules the next check.
+    ///
+    /// The real watchdog also kills monitors whose Terminate has returned. A simulated Terminate leaves nothing behind.
+    pub(super) fn run_watchdog(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|_| !self.sabotage.no_watchdog) else { return };
+        let Some(engine) = &machine.engine else { return };
+        let mut overdue = Vec::new();
+        let mut next_check: Option<Time> = None;
+        for monitor in engine.monitors_running_without_lease() {
+            let deadline = machine.to_world_time(engine.fence_deadline(monitor));
+            if deadline > self.now {
+                next_check = Some(next_check.map_or(deadline, |next| next.min(deadline)));
+            } else if machine.instances.values().any(|instance| instance.monitor == monitor) {
+                overdue.push(monitor);
+            }
+        }
+        if std::mem::replace(&mut machine.next_watchdog_check, next_check) != next_check
+            && let Some(at) = next_check
+        {
+            self.schedule(at, SimEvent::Watchdog { node: id });
+        }
+        for monitor in overdue {
+            self.end_monitor(id, monitor, Event::MonitorFenced { monitor, resources: None });
+        }
+    }
+
+    fn execute_effect(&mut self, id: NodeId, effect: Effect) {
+        match effect {
+            Effect::Persist { n, writes } => self.persist(id, n, writes),
+            Effect::Send { to, message } => self.send(id, to, message),
+            Effect::Call { resource, monitor, generation, entry, arguments } => {
+                self.call_resource(id, resource, monitor, generation, &entry, arguments);
+            }
+            Effect::KillMonitor { monitor, culprit } => {
+                // The process ends at once, with everything that it started; the service is notified a moment later.
+                self.kill_monitor(id, monitor, culprit);
+            }
+            Effect::Reply { ticket, result } => {
+                self.on_rejoin_reply(ticket, id, &result);
+                if !(self.sabotage.replies_lost && self.is_setup_done) {
+                    self.observations.push(Observation::Reply { node: id, ticket, result: result.clone() });
+                }
+                if self.sabotage.replies_twice {
+                    self.observations.push(Observation::Reply { node: id, ticket, result });
+                }
+            }
+            Effect::Read { ticket, is_current } => {
+                self.observations.push(Observation::Read { node: id, ticket, is_current })
+            }
+            Effect::Snapshot { index, state } => {
+                let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
+                let data = state.to_bytes();
+                let event = Box::new(Event::SnapshotSerialized { index, data: data.into() });
+                self.schedule(self.now, SimEvent::Deliver { node: id, incarnation, event });
+            }
+            Effect::WitnessTake { round, resource, voter, may_create } => {
+                self.witness_take(id, round, resource, voter, may_create);
+            }
+            Effect::WitnessPersist { epoch, n, writes } => self.witness_persist(id, epoch, n, writes),
+            Effect::WitnessSend { epoch, to, message } => self.witness_send(id, epoch, to, message),
+            Effect::WitnessCheck { epoch, heartbeat } => self.witness_check(id, epoch, heartbeat),
+            Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
+                self.witness_poll(id, resource, voter, stamp, requests_grace);
+            }
+            Effect::WitnessEnd => self.witness_end(id),
+            Effect::Rejoin { lineage, via } => self.rejoin(id, lineage, via),
+            Effect::Notice(notice) => {
+                assert!(notice.is_well_formed(), "{notice:?}");
+                self.count_false_removal(&notice);
+                self.emit_notice(id, notice);
+            }
+            Effect::Updated(_) if self.shares_state() => {}
+            Effect::Updated(update) => {
+                let mut deltas = update.deltas();
+                if self.sabotage.deltas_lost {
+                    deltas.pop();
+                }
+                self.facts.push(Fact::Updated { node: id, update, deltas });
+            }
+            Effect::Panicked { index, message } => self.facts.push(Fact::Panicked { node: id, index, message }),
+            Effect::Applied(state) => {
+                let lineage = self.machines[&id].lineage;
+                self.facts.push(Fact::Applied { node: id, lineage, state });
+            }
+            // There is no service manager here: only the script restarts services.
+            Effect::Fatal(_) => {}
+            Effect::Stopped => {
+                if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
+                    self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
+                }
+                self.notify_observer(ObservationPoint::Step);
+                self.running_version += 1;
+                if let Some(machine) = self.machines.get_mut(&id) {
+                    machine.end_service();
+                    machine.stopped = true;
+                    machine.end_resources();
+                    self.wakeups.remove(&id);
+                }
+                self.record_process(id, Process::Stopped);
+            }
+        }
+    }
+
+    /// Crashes a monitor process, if it hosts any resource.
+    pub fn crash_monitor(&mut self, id: NodeId, monitor: MonitorKey) {
+        if self
+            .machines
+            .get(&id)
+            .is_some_and(|m| m.engine.is_some() && m.instances.values().any(|i| i.monitor == monitor))
+        {
+            self.kill_monitor(id, monitor, None);
+        }
+    }
+
+    /// Kills the monitor that hosts a resource on its owner. False if it is not open there.
+    pub fn kill_monitor_of(&mut self, resource: Guid) -> bool {
+        let owner = self.newest_state().and_then(|s| Some(s.groups.get(&s.resources.get(&resource)?.group)?.owner));
+        let monitor = owner.and_then(|id| Some(self.machines.get(&id)?.instances.get(&resource)?.monitor));
+        let Some((id, monitor)) = owner.zip(monitor) else { return false };
+        self.kill_monitor(id, monitor, None);
+        true
+    }
+
+    /// Lets a resource crash its monitor in LooksAlive. False if it is not online anywhere.
+    pub fn crash_resource(&mut self, resource: Guid) -> bool {
+        let host = self.machines.values().find(|m| m.instances.get(&resource).is_some_and(|i| i.is_online));
+        let Some(machine) = host else { return false };
+        let (id, monitor) = (machine.id, machine.instances[&resource].monitor);
+        let resources = machine.instances.iter().filter(|(_, i)| i.monitor == monitor).map(|(id, _)| *id).collect();
+        let culprit = Some((resource, HealthCheck::LooksAlive.entry_point().to_owned()));
+        let text = "it crashed".to_owned();
+        self.end_monitor(id, monitor, Event::MonitorPartLost { monitor, resources, culprit, has_crashed: true, text });
+        true
+    }
+
+    fn kill_monitor(&mut self, id: NodeId, monitor: MonitorKey, culprit: Option<(Guid, String)>) {
+        self.end_monitor(id, monitor, Event::MonitorLost { monitor, culprit, text: "it was killed".to_owned() });
+    }
+
+    /// Ends a monitor process with all its resources, and schedules `loss`, the notification of the service.
+    fn end_monitor(&mut self, id: NodeId, monitor: MonitorKey, loss: Event) {
+        self.running_version += 1;
+        self.on_monitor_exit(id, monitor);
+        let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
+        let loss = Box::new(loss);
+        self.schedule(self.now + Millis(1), SimEvent::MonitorGone { node: id, incarnation, monitor, loss });
+    }
+
+    fn persist(&mut self, id: NodeId, n: u64, mut writes: Vec<Write>) {
+        let mut delay = Millis(self.rng.between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms));
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        if machine.disk_fails {
+            self.observations.push(Observation::Action(format!("the disk of node {id} fails; its service ends")));
+            return self.end_abruptly(id, Process::Crashed);
+        }
+        if machine.extra_disk_latency_ms > 0 {
+            delay = Millis(delay.0 + self.device_rng.between(0, machine.extra_disk_latency_ms));
+        }
+        if self.sabotage.entries_altered && id == TAMPERED_NODE {
+            writes.iter_mut().for_each(alter_entries);
+        }
+        let after = machine.pending_writes.back().map_or(self.now, |(_, _, at)| *at);
+        let at = after.max(self.now + delay);
+        machine.pending_writes.push_back((n, writes, at));
+        let incarnation = machine.incarnation;
+        self.schedule(at, SimEvent::Durable { node: id, incarnation, n });
+        if self.sabotage.persisted_before_durable {
+            let event = Box::new(Event::Persisted { n });
+            self.schedule(self.now, SimEvent::Deliver { node: id, incarnation, event });
+        }
+    }
+
+    /// Sends a message. It may be lost, delayed or duplicated.
+    pub(super) fn send(&mut self, from: NodeId, to: NodeId, mut message: PeerMessage) {
+        let copies = if self.rng.chance_permille(self.fault_rates.duplication) { 2 } else { 1 };
+        if self.sabotage.snapshot_altered && to == TAMPERED_NODE {
+            alter_snapshot(&mut message);
+        }
+        for message in std::iter::repeat_n(message, copies) {
+            let delay = Millis(self.rng.between(self.fault_rates.min_delay_ms, self.fault_rates.max_delay_ms));
+            if !self.rng.chance_permille(self.fault_rates.loss)
+                && let Some(distance) = self.draw_link_delay(from, to)
+            {
+                self.schedule(self.now + delay + distance, SimEvent::Message { from, to, message });
+            }
+        }
+    }
+
+    fn call_resource(
+        &mut self,
+        caller: NodeId,
+        resource: Guid,
+        monitor: MonitorKey,
+        generation: u64,
+        entry: &EntryPoint,
+        arguments: Arguments,
+    ) {
+        let id = self.executing_node(caller, resource, entry);
+        self.record_call(caller, id, resource, entry);
+        self.running_version += 1;
+        let mut behaviour = self.behaviour_on(id, resource);
+        let is_non_device_open =
+            matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
+        let is_device = if is_non_device_open {
+            self.devices.contains_key(&resource)
+        } else {
+            self.ensure_device(caller, resource)
+        };
+        let sabotage = self.sabotage;
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        let incarnation = machine.incarnation;
+        if *entry == EntryPoint::Terminate && sabotage.terminate_ignored {
+            let at = self.now + Millis(2);
+            let report = StatusReport { at, resource, generation, status: Status::Terminated, is_stray: true };
+            return self.schedule(at, SimEvent::Report { node: id, incarnation, report });
+        }
+        if self.hosted.contains(&resource) {
+            // Only for bookkeeping: the real reports come from the external host.
+            let _ = machine.call(resource, monitor, generation, entry, &mut Behaviour::default());
+            let entry = entry.clone();
+            self.hosted_calls.push(HostedCall { node: id, resource, monitor, generation, entry, arguments });
+            return;
+        }
+        let mut reports = machine.call(resource, monitor, generation, entry, &mut behaviour);
+        if *entry == EntryPoint::Terminate && sabotage.terminate_report_lost {
+            reports.clear();
+        }
+        if behaviour.hang_terminate && *entry == EntryPoint::Terminate {
+            let at = self.now + DEADLOCK_TIMEOUT;
+            self.schedule(at, SimEvent::Hung { node: id, incarnation, resource });
+        }
+        self.store_behaviour(id, resource, behaviour);
+        if matches!(entry, EntryPoint::Configure(_)) {
+            self.schedule_health_check(id, resource);
+        }
+        if is_device {
+            let online_ms = take_online(&mut reports);
+            self.call_quorum_device(id, resource, monitor, generation, entry, online_ms);
+        }
+        if sabotage.online_too_soon && *entry == EntryPoint::Online {
+            let at = self.now + Millis(1);
+            let report = StatusReport { at, resource, generation, status: Status::Online, is_stray: true };
+            self.schedule(at, SimEvent::Report { node: id, incarnation, report });
+        }
+        for (delay, status) in reports {
+            self.schedule_report(id, incarnation, resource, generation, delay, status, behaviour);
+        }
+    }
+
+    #[allow(clippy::too_many_arguments)] // Each is a part of the report.
+    fn schedule_report(
+        &mut self,
+        node: NodeId,
+        incarnation: u64,
+        resource: Guid,
+        generation: u64,
+        delay: u64,
+        status: Status,
+        behaviour: Behaviour,
+    ) {
+        let is_final = !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. });
+        let is_call_result = is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
+        let delay = if is_call_result { delay + behaviour.report_delay_ms } else { delay };
+        let at = self.now + Millis(delay.max(1));
+        if status == Status::Opened {
+            return match self.queue.last_pushed_at(at) {
+                Some(SimEvent::Opened { node: queued_node, incarnation: queued_incarnation, calls })
+                    if (*queued_node, *queued_incarnation) == (node, incarnation) =>
+                {
+                    calls.push((resource, generation));
+                }
+                _other => {
+                    self.schedule(at, SimEvent::Opened { node, incarnation, calls: vec![(resource, generation)] })
+                }
+            };
+        }
+        let report = StatusReport { at, resource, generation, status, is_stray: false };
+        if is_call_result && (behaviour.duplicate_reports || behaviour.report_delay_ms > 0) {
+            // A duplicate, which is delivered even if no call is waiting for it.
+            let at = at + Millis(DUPLICATE_DELAY_MS);
+            let report = StatusReport { at, is_stray: true, ..report.clone() };
+            self.schedule(at, SimEvent::Report { node, incarnation, report });
+        }
+        self.schedule(at, SimEvent::Report { node, incarnation, report });
+    }
+
+    /// The machine that executes a call: the caller, unless a sabotage misroutes it.
+    fn executing_node(&self, caller: NodeId, resource: Guid, entry: &EntryPoint) -> NodeId {
+        if !self.sabotage.calls_misrouted || *entry != EntryPoint::Online {
+            return caller;
+        }
+        let possible = self.state_of(caller).and_then(|s| s.resources.get(&resource)?.config.possible_owners.clone());
+        let Some(possible) = possible else { return caller };
+        let other = self.machines.values().find(|m| !possible.contains(&m.id) && m.instances.contains_key(&resource));
+        let any = || self.machines.values().find(|m| !possible.contains(&m.id));
+        other.or_else(any).map_or(caller, |m| m.id)
+    }
+}
+
+/// Removes the Online report and returns its delay: a quorum device has to win the arbitration first.
+fn take_online(reports: &mut Vec<(u64, Status)>) -> Option<u64> {
+    let index = reports.iter().position(|(_, status)| *status == Status::Online)?;
+    Some(reports.remove(index).0)
+}
+
+fn alter_entries(write: &mut Write) {
+    let Write::Entries(entries) = write else { return };
+    for entry in entries {
+        let EntryBody::Data(bytes) = &mut entry.body else { continue };
+        if let Ok(mut batch) = LogBatch::from_bytes(bytes) {
+            batch.at = batch.at + Millis(1);
+            *bytes = batch.to_bytes().into();
+        }
+    }
+}
+
+fn alter_snapshot(message: &mut PeerMessage) {
+    for body in &mut message.bodies {
+        let PeerBody::Raft(raft) = body else { continue };
+        let Some(snapshot) = &mut raft.snapshot else { continue };
+        if let Ok(mut state) = ClusterState::from_bytes(&snapshot.data) {
+            state.done_below.insert((NodeId(0), 0), 1);
+            snapshot.data = state.to_bytes().into();
+        }
+    }
+}

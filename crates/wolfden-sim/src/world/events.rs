@@ -1,0 +1,337 @@
+//! World events and their handling: messages arrive, writes become durable, monitors report.
+
+use clusreg::VecMap;
+use wolfden_api::call::{MonitorKey, Status};
+use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_engine::{Engine, Event, PeerMessage};
+
+use super::World;
+use crate::machine::{Machine, StatusReport};
+
+/// A scheduled event.
+#[derive(Clone, Debug)]
+pub(super) enum SimEvent {
+    Message {
+        from: NodeId,
+        to: NodeId,
+        message: PeerMessage,
+    },
+    Durable {
+        node: NodeId,
+        incarnation: u64,
+        n: u64,
+    },
+    Report {
+        node: NodeId,
+        incarnation: u64,
+        report: StatusReport,
+    },
+    /// Consecutive Open reports, each a resource and a generation, batched because a starting node opens every
+    /// resource.
+    Opened {
+        node: NodeId,
+        incarnation: u64,
+        calls: Vec<(Guid, u64)>,
+    },
+    Wake {
+        node: NodeId,
+        incarnation: u64,
+    },
+    /// DeadlockTimeout of a Terminate that does not return.
+    Hung {
+        node: NodeId,
+        incarnation: u64,
+        resource: Guid,
+    },
+    /// A health check may be due, or may have hung for DeadlockTimeout.
+    HealthCheck {
+        node: NodeId,
+        resource: Guid,
+    },
+    /// A monitor has ended.
+    MonitorGone {
+        node: NodeId,
+        incarnation: u64,
+        monitor: MonitorKey,
+        loss: Box<Event>,
+    },
+    /// A monitor may have reached its fence deadline.
+    Watchdog {
+        node: NodeId,
+    },
+    /// Monitors without a service stop their resources.
+    CheckOrphans {
+        node: NodeId,
+        incarnation: u64,
+    },
+    /// An event for the engine; a frozen service gets it when it is thawed.
+    Deliver {
+        node: NodeId,
+        incarnation: u64,
+        event: Box<Event>,
+    },
+    /// A monitor polls the reservation of a quorum device or, with `pending_write` (expected serial, start time), takes
+    /// it.
+    Arbitration {
+        node: NodeId,
+        incarnation: u64,
+        resource: Guid,
+        attempt: u64,
+        pending_write: Option<(u64, u64)>,
+    },
+    /// A monitor defends a quorum device; with `write_started`, the write begun at that time reaches the device.
+    Defend {
+        node: NodeId,
+        incarnation: u64,
+        resource: Guid,
+        tenure: u64,
+        write_started: Option<u64>,
+    },
+    /// An operation on the witness's store completes.
+    Witness {
+        node: NodeId,
+        incarnation: u64,
+        number: u64,
+    },
+    /// A poll reaches the quorum device.
+    Poll(super::witness::DevicePoll),
+    /// A machine asks to rejoin.
+    Rejoin {
+        node: NodeId,
+        attempt: u64,
+    },
+    /// A service starts.
+    Start {
+        node: NodeId,
+    },
+    /// Does nothing itself; the external host and a custom witness are polled after every event.
+    PollHost,
+}
+
+/// The retry interval for events that a frozen service cannot receive.
+pub(super) const FROZEN_RETRY_INTERVAL: Millis = Millis(20);
+
+impl World {
+    pub(super) fn schedule(&mut self, at: Time, sim_event: SimEvent) {
+        self.queue.push(at, sim_event);
+    }
+
+    #[expect(clippy::too_many_lines, reason = "one arm for each event")]
+    pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
+        match sim_event {
+            SimEvent::HealthCheck { node, .. } | SimEvent::Arbitration { node, .. } | SimEvent::Defend { node, .. }
+                if self.machines.get(&node).is_some_and(|machine| machine.is_suspended) =>
+            {
+                self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
+            }
+            SimEvent::Message { from, to, message } => {
+                if self.can_deliver(from, to, message.network) && self.is_responsive(to) {
+                    self.record_heartbeat(from, to, &message);
+                    self.step(to, Event::Peer { from, message });
+                }
+            }
+            SimEvent::Durable { node, incarnation, n } => {
+                let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else {
+                    return;
+                };
+                if machine.engine.is_none() || machine.pending_writes.front().is_none_or(|(first, _, _)| *first > n) {
+                    return;
+                }
+                if machine.frozen {
+                    // The write is durable; the process is notified when it is thawed.
+                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Durable { node, incarnation, n });
+                    return;
+                }
+                self.on_durable(node, n);
+            }
+            SimEvent::Report { node, incarnation, report } => {
+                let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else {
+                    return;
+                };
+                if machine.engine.is_none() {
+                    return;
+                }
+                if machine.frozen {
+                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Report { node, incarnation, report });
+                    return;
+                }
+                self.running_version += 1;
+                // The sabotage's premature report leaves the resource as it is.
+                if report.is_stray && self.sabotage.online_too_soon || machine.apply_report(&report) {
+                    if report.status == Status::Failed(wolfden_api::call::Cause::LeaseLost) {
+                        machine.unreported_losses.remove(&report.resource);
+                    }
+                    let StatusReport { resource, generation, status, .. } = report;
+                    if status == Status::Online {
+                        self.schedule_health_check(node, resource);
+                    }
+                    self.step(node, Event::Resource { resource, generation, status });
+                }
+            }
+            SimEvent::Opened { node, incarnation, calls } => {
+                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                if machine.frozen {
+                    return self
+                        .schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Opened { node, incarnation, calls });
+                }
+                let open = calls.into_iter().filter(|(resource, _)| machine.instances.contains_key(resource));
+                let events =
+                    open.map(|(resource, generation)| Event::Resource { resource, generation, status: Status::Opened });
+                self.step(node, Event::Batch(events.collect()));
+            }
+            SimEvent::Wake { node, incarnation } => {
+                let is_due = self.wakeups.get(&node).is_some_and(|at| *at <= self.now);
+                if self.sabotage.timers_lost && self.is_setup_done {
+                    return;
+                }
+                if is_due && self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation && m.is_responsive())
+                {
+                    self.wakeups.remove(&node);
+                    self.step(node, Event::Tick);
+                }
+            }
+            SimEvent::Hung { node, incarnation, resource } => {
+                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                let Some(instance) = machine.instances.get(&resource).filter(|i| i.is_running && i.call.is_none())
+                else {
+                    return;
+                };
+                if machine.is_responsive() {
+                    let (monitor, culprit) = (instance.monitor, Some((resource, "Terminate".to_owned())));
+                    self.step(node, Event::MonitorHung { monitor, culprit });
+                }
+            }
+            SimEvent::HealthCheck { node, resource } => self.on_health_check_due(node, resource),
+            SimEvent::MonitorGone { node, incarnation, monitor, loss } => {
+                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                if machine.frozen {
+                    let sim_event = SimEvent::MonitorGone { node, incarnation, monitor, loss };
+                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, sim_event);
+                } else {
+                    self.clear_reported_losses(node, monitor);
+                    self.step(node, *loss);
+                }
+            }
+            SimEvent::Watchdog { node } => self.run_watchdog(node),
+            SimEvent::CheckOrphans { node, incarnation } => self.check_orphans(node, incarnation),
+            SimEvent::Deliver { node, incarnation, event } => {
+                let Some(machine) = self.machines.get(&node).filter(|m| m.incarnation == incarnation) else { return };
+                if machine.frozen {
+                    self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Deliver { node, incarnation, event });
+                } else {
+                    self.step(node, *event);
+                }
+            }
+            SimEvent::Arbitration { node, incarnation, resource, attempt: number, pending_write } => {
+                if self.is_current_incarnation(node, incarnation) {
+                    self.step_arbitration(node, resource, number, pending_write);
+                }
+            }
+            SimEvent::Defend { node, incarnation, resource, tenure, write_started } => {
+                if self.is_current_incarnation(node, incarnation) {
+                    self.defend(node, resource, tenure, write_started);
+                }
+            }
+            SimEvent::Witness { node, incarnation, number } => {
+                if self.is_current_incarnation(node, incarnation) {
+                    self.finish_witness_task(node, number);
+                }
+            }
+            SimEvent::Poll(poll) => self.poll_device(poll),
+            SimEvent::Rejoin { node, attempt } => self.rejoin_step(node, attempt),
+            SimEvent::Start { node } => self.start(node),
+            SimEvent::PollHost => {}
+        }
+    }
+
+    fn is_current_incarnation(&self, node: NodeId, incarnation: u64) -> bool {
+        self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation)
+    }
+
+    /// Marks the losses of this monitor as reported. Those of another monitor that ended at the same time are reported
+    /// later.
+    fn clear_reported_losses(&mut self, node: NodeId, monitor: MonitorKey) {
+        let Some(machine) = self.machines.get_mut(&node) else { return };
+        let Some(state) = machine.engine.as_ref().map(wolfden_engine::Engine::state) else { return };
+        let is_elsewhere = |id: &Guid| state.resources.get(id).is_some_and(|r| state.monitor_of(r) != monitor);
+        machine.unreported_losses.retain(is_elsewhere);
+    }
+
+    /// Applies all pending batches up to number `n` to the store, and notifies the engine.
+    fn on_durable(&mut self, node: NodeId, n: u64) {
+        let keep_previous = self.sabotage.store_rolls_back;
+        let Some(machine) = self.machines.get_mut(&node) else { return };
+        while machine.pending_writes.front().is_some_and(|(first, _, _)| *first <= n) {
+            if let Some((_, writes, _)) = machine.pending_writes.pop_front() {
+                if keep_previous {
+                    machine.previous_store = Some(Box::new(machine.stored.clone()));
+                }
+                machine.stored.write(&writes);
+            }
+        }
+        let hard = machine.stored.hard_state;
+        machine.confirmed = (hard.term, hard.commit);
+        self.record_commits(node);
+        if !self.sabotage.persisted_before_durable {
+            self.step(node, Event::Persisted { n });
+        }
+    }
+
+    /// Ends the resources of a machine whose service is gone, or frozen beyond its lease.
+    fn check_orphans(&mut self, node: NodeId, incarnation: u64) {
+        let now = self.now;
+        self.running_version += 1;
+        let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation) else { return };
+        if machine.engine.is_none() {
+            machine.end_resources_unless_isolated(now);
+            let next = machine.isolated_until.values().min().copied();
+            return next.into_iter().for_each(|at| self.schedule(at, SimEvent::CheckOrphans { node, incarnation }));
+        }
+        if !machine.frozen {
+            return;
+        }
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map_or(now, |l| machine.to_world_time(l));
+        // A monitor whose lease has expired terminates its resources and stops defending. It reports when the service
+        // is thawed. The lease of an isolated resource's monitor may end before or after that of the node.
+        let isolated: VecMap<Guid, Time> = machine.isolation_deadlines().collect();
+        let expired =
+            machine.instances.iter().filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
+        let lost: Vec<(Guid, u64)> = expired.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
+        let (reservations, arbitrations) = match lease <= now {
+            true => (std::mem::take(&mut machine.reservations), std::mem::take(&mut machine.arbitrations)),
+            false => Default::default(),
+        };
+        if lease <= now {
+            self.abandon_custom_witness(node);
+        }
+        let arbitrated: Vec<Guid> = reservations.iter().filter(|(_, d)| d.is_arbitrated).map(|(id, _)| *id).collect();
+        for (resource, arbitration) in arbitrations {
+            self.abort_arbitration(node, resource, arbitration);
+        }
+        if let Some(at) = isolated.values().copied().chain([lease]).filter(|end| *end > now).min() {
+            self.schedule(at, SimEvent::CheckOrphans { node, incarnation });
+        }
+        for (resource, generation) in lost {
+            let Some(machine) = self.machines.get_mut(&node) else { return };
+            if let Some(instance) = machine.instances.get_mut(&resource) {
+                // Its Online report may have been sent and not yet received.
+                machine.unreported_losses.insert(resource);
+                instance.stop();
+                instance.call = None;
+            }
+            let record = machine.engine.as_ref().and_then(|e| e.state().resources.get(&resource));
+            let generation = record.map_or(generation, |r| r.generation);
+            let status = Status::Failed(wolfden_api::call::Cause::LeaseLost);
+            let report = StatusReport { at: now, resource, generation, status, is_stray: false };
+            self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::Report { node, incarnation, report });
+        }
+        for resource in arbitrated {
+            let event = Box::new(Event::QuorumResourceLost { resource });
+            self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::Deliver { node, incarnation, event });
+        }
+    }
+
+    fn is_responsive(&self, id: NodeId) -> bool {
+        self.machines.get(&id).is_some_and(Machine::is_responsive)
+    }
+}

@@ -1,0 +1,72 @@
+//! Resources that are not simulated: their calls go to an external host, which reports each outcome.
+//!
+//! The world tracks where they run like any other resource, so every invariant covers them too.
+
+use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::Event;
+
+use super::World;
+use super::events::SimEvent;
+use crate::machine::StatusReport;
+
+/// Runs resources outside the simulator.
+pub trait ExternalHost {
+    /// Called after every event. Executes [`World::take_hosted_calls`], reports with [`World::report_hosted_status`],
+    /// and returns the deadline for its next call.
+    fn poll(&mut self, world: &mut World) -> Option<Time>;
+}
+
+/// An entry point that an engine calls.
+#[derive(Clone, Debug, PartialEq)]
+pub struct HostedCall {
+    pub node: NodeId,
+    pub resource: Guid,
+    pub monitor: MonitorKey,
+    /// The generation of the call.
+    pub generation: u64,
+    pub entry: EntryPoint,
+    pub arguments: Arguments,
+}
+
+impl World {
+    /// Sets the external host of [`World::hosted`].
+    pub fn set_host(&mut self, host: Box<dyn ExternalHost>) {
+        self.host = Some(host);
+    }
+
+    #[must_use]
+    pub fn has_host(&self) -> bool {
+        self.host.is_some()
+    }
+
+    /// Takes the calls that were made since the last time.
+    pub fn take_hosted_calls(&mut self) -> Vec<HostedCall> {
+        std::mem::take(&mut self.hosted_calls)
+    }
+
+    /// Reports a hosted resource's call result or spontaneous state change.
+    pub fn report_hosted_status(&mut self, node: NodeId, resource: Guid, generation: u64, status: Status) {
+        let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
+        let report = StatusReport { at: self.now, resource, generation, status, is_stray: false };
+        self.schedule(self.now, SimEvent::Report { node, incarnation, report });
+    }
+
+    /// Notifies the node's service that a hosted resource exceeded DeadlockTimeout or lost its quorum device.
+    pub fn deliver_hosted_event(&mut self, node: NodeId, event: Event) {
+        let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
+        self.schedule(self.now, SimEvent::Deliver { node, incarnation, event: Box::new(event) });
+    }
+
+    /// Polls the external host and schedules its next deadline.
+    pub(super) fn poll_host(&mut self) {
+        let Some(mut host) = self.host.take() else { return };
+        let deadline = host.poll(self);
+        self.host = Some(host);
+        let Some(at) = deadline.map(|at| at.max(self.now)) else { return };
+        if self.host_deadline.is_none_or(|scheduled| at < scheduled || scheduled <= self.now) {
+            self.host_deadline = Some(at);
+            self.schedule(at, SimEvent::PollHost);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! LooksAlive and IsAlive of simulated resources (reference 01.3), and checks that hang (reference 01.7).
+//!
+//! A check that succeeds changes nothing, so checks are scheduled only for a resource that has a fault in one. They come
+//! when a Resource Monitor would make them: IsAlive at its interval from the moment of Online, LooksAlive in between.
+
+use wolfden_api::call::Timing;
+use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_engine::Event;
+
+use super::World;
+use super::events::{FROZEN_RETRY_INTERVAL, SimEvent};
+use crate::machine::Instance;
+
+/// An entry point by which a monitor polls a resource that is online.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HealthCheck {
+    /// If it fails, IsAlive is called at once.
+    LooksAlive,
+    /// If it fails, so does the resource.
+    IsAlive,
+}
+
+impl HealthCheck {
+    /// The name of the entry point.
+    #[must_use]
+    pub fn entry_point(self) -> &'static str {
+        match self {
+            HealthCheck::LooksAlive => "LooksAlive",
+            HealthCheck::IsAlive => "IsAlive",
+        }
+    }
+}
+
+/// What is wrong with a health check. By default nothing is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CheckFault {
+    /// The number of further calls that fail.
+    pub failures: u32,
+    /// It never returns.
+    pub hangs: bool,
+}
+
+/// Where the health checks of an instance stand. Times are world time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CheckState {
+    Unscheduled,
+    Scheduled {
+        check: HealthCheck,
+        at: Time,
+    },
+    /// Nothing ends this but the end of the monitor, at the latest when DeadlockTimeout expires.
+    Hung {
+        check: HealthCheck,
+        deadline: Time,
+    },
+}
+
+impl World {
+    /// Schedules the next health check of a resource, if it is online on this node and a check has a fault there.
+    pub(super) fn schedule_health_check(&mut self, node: NodeId, resource: Guid) {
+        let (behaviour, now) = (self.behaviour_on(node, resource), self.now);
+        if [behaviour.looks_alive, behaviour.is_alive] == [CheckFault::default(); 2] {
+            return;
+        }
+        let Some(instance) = self.instance_mut(node, resource).filter(|i| i.is_online && !i.is_hung()) else { return };
+        let (check, elapsed) = next_check(instance.timing, now.since(instance.online_since));
+        let at = instance.online_since + elapsed;
+        instance.health_check = CheckState::Scheduled { check, at };
+        self.schedule(at, SimEvent::HealthCheck { node, resource });
+    }
+
+    /// Makes the check that is due, or reports one that has hung for DeadlockTimeout. An event that was scheduled for an
+    /// earlier instance or interval finds nothing due.
+    pub(super) fn on_health_check_due(&mut self, node: NodeId, resource: Guid) {
+        let now = self.now;
+        let Some(instance) = self.instance_mut(node, resource) else { return };
+        match instance.health_check {
+            CheckState::Scheduled { check, at } if at <= now => {
+                instance.health_check = CheckState::Unscheduled;
+                if instance.is_online && instance.call.is_none() {
+                    self.run_health_check(node, resource, check);
+                }
+            }
+            CheckState::Hung { check, deadline } if deadline <= now => {
+                let (monitor, culprit) = (instance.monitor, Some((resource, check.entry_point().to_owned())));
+                if self.machines[&node].frozen {
+                    self.schedule(now + FROZEN_RETRY_INTERVAL, SimEvent::HealthCheck { node, resource });
+                } else {
+                    self.step(node, Event::MonitorHung { monitor, culprit });
+                }
+            }
+            CheckState::Unscheduled | CheckState::Scheduled { .. } | CheckState::Hung { .. } => {}
+        }
+    }
+
+    fn run_health_check(&mut self, node: NodeId, resource: Guid, check: HealthCheck) {
+        let mut behaviour = self.behaviour_on(node, resource);
+        let fault = behaviour.check_mut(check);
+        if fault.hangs {
+            return self.hang_in_check(node, resource, check);
+        }
+        if fault.failures == 0 {
+            return self.schedule_health_check(node, resource);
+        }
+        fault.failures -= 1;
+        self.store_behaviour(node, resource, behaviour);
+        match check {
+            HealthCheck::LooksAlive => self.run_health_check(node, resource, HealthCheck::IsAlive),
+            HealthCheck::IsAlive => {
+                self.report_failed_is_alive(node, resource);
+            }
+        }
+    }
+
+    fn hang_in_check(&mut self, node: NodeId, resource: Guid, check: HealthCheck) {
+        let now = self.now;
+        let Some(instance) = self.instance_mut(node, resource) else { return };
+        let deadline = now + instance.timing.deadlock_timeout;
+        instance.health_check = CheckState::Hung { check, deadline };
+        self.schedule(deadline, SimEvent::HealthCheck { node, resource });
+    }
+
+    fn instance_mut(&mut self, node: NodeId, resource: Guid) -> Option<&mut Instance> {
+        self.machines.get_mut(&node)?.instances.get_mut(&resource)
+    }
+}
+
+/// The first check after a resource has been online for `elapsed`, and how long it has been online by then.
+fn next_check(timing: Timing, elapsed: Millis) -> (HealthCheck, Millis) {
+    let [looks_alive_ms, is_alive_ms] = [timing.looks_alive, timing.is_alive].map(|interval| interval.0.max(1));
+    let since_is_alive = elapsed.0 % is_alive_ms;
+    let next_is_alive = elapsed.0 - since_is_alive + is_alive_ms;
+    let next_looks_alive = elapsed.0 - since_is_alive % looks_alive_ms + looks_alive_ms;
+    if next_looks_alive < next_is_alive {
+        (HealthCheck::LooksAlive, Millis(next_looks_alive))
+    } else {
+        (HealthCheck::IsAlive, Millis(next_is_alive))
+    }
+}

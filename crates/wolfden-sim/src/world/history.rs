@@ -1,0 +1,241 @@
+//! Records the history of a world as a lab records that of its nodes: from what each engine knows, and the injected faults.
+//!
+//! When a node's service is killed or frozen, this also records when its resources stop, which the engine cannot.
+
+use std::cell::RefCell;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use clusreg::VecSet;
+use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::{Activity, Effect, Lineage};
+use wolfden_view::history::{
+    Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane, StateObserver,
+};
+
+use super::World;
+use crate::machine::Machine;
+
+/// A history in the making.
+#[derive(Default)]
+pub(super) struct HistoryRecorder {
+    builder: HistoryBuilder,
+    /// The services that run, by the name of their node.
+    services: BTreeMap<String, Service>,
+    states: BTreeMap<Lineage, StateObserver>,
+    /// The resources that run without a responsive service, by the name of their node.
+    orphans: BTreeMap<String, Vec<Guid>>,
+    cuts: RawCuts,
+}
+
+struct Service {
+    observer: NodeObserver,
+    /// The resources that it has last reported as not stopped.
+    active: BTreeSet<Guid>,
+    /// It has reported a fatal error, so its end was not asked for.
+    has_failed: bool,
+}
+
+/// What is cut, in the form that is cheap to compare.
+#[derive(Default)]
+struct RawCuts {
+    links: VecSet<(NodeId, NodeId)>,
+    network_links: VecSet<(NodeId, NodeId, Guid)>,
+    cables: VecSet<(NodeId, Guid)>,
+    storage: VecSet<NodeId>,
+    sites: Vec<String>,
+    /// Each with the name that its resource had when it was cut off.
+    devices: Vec<(Guid, String)>,
+}
+
+impl World {
+    /// Starts the history with things as they are now. It changes nothing in the course of the simulation.
+    pub fn record_history(&mut self) {
+        let mut recorder = HistoryRecorder::default();
+        for machine in self.machines.values() {
+            recorder.add_process(self, machine, Process::Running);
+            recorder.observe_node(self.now, machine, &[]);
+            let process = match &machine.engine {
+                Some(_) if machine.is_suspended => Process::Frozen,
+                Some(_) if machine.frozen => Process::ServiceFrozen,
+                Some(_) => continue,
+                None if machine.stopped || machine.rejoining.is_some() => Process::Stopped,
+                None => Process::ServiceKilled,
+            };
+            recorder.add_process(self, machine, process);
+        }
+        recorder.observe_faults(self);
+        // The lanes begin with the replicated state, so what comes before it is no incident.
+        let mut machines: Vec<&Machine> = self.machines.values().collect();
+        machines
+            .sort_by_key(|machine| Reverse((machine.lineage, self.state_of(machine.id).map(|state| state.applied))));
+        machines.into_iter().for_each(|machine| recorder.observe_state(self.now, machine, &[]));
+        // This completes the starting point: what follows in the same millisecond has happened to it.
+        recorder.add_cuts(self);
+        self.history = Some(Box::new(RefCell::new(recorder)));
+    }
+
+    /// The history up to now, in world time; `None` before [`World::record_history`].
+    #[must_use]
+    pub fn history(&self) -> Option<History> {
+        self.record_faults();
+        Some(self.history.as_ref()?.borrow_mut().builder.history(self.now.0))
+    }
+
+    /// The lanes of a role's resources; empty if there is no such role, or no history.
+    #[must_use]
+    pub fn resource_lanes(&self, role: &str) -> Vec<ResourceLane> {
+        self.record_faults();
+        let lanes =
+            self.history.as_ref().map(|recorder| recorder.borrow_mut().builder.resource_lanes(role, self.now.0));
+        lanes.unwrap_or_default()
+    }
+
+    /// The records from which the history is made, oldest first; of a very long one, the latest.
+    #[must_use]
+    pub fn history_records(&self) -> Vec<Record> {
+        self.record_faults();
+        self.history.as_ref().map(|recorder| recorder.borrow().builder.records().cloned().collect()).unwrap_or_default()
+    }
+
+    /// Records what has been cut or restored, and the resources that have stopped without their service. Called before the
+    /// clock moves.
+    pub(super) fn record_faults(&self) {
+        if let Some(recorder) = &self.history {
+            recorder.borrow_mut().observe_faults(self);
+        }
+    }
+
+    /// Records a step of an engine, before its effects are executed.
+    pub(super) fn record_step(&self, id: NodeId, effects: &[Effect]) {
+        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else { return };
+        let mut recorder = recorder.borrow_mut();
+        recorder.observe_faults(self);
+        recorder.observe_state(self.now, machine, effects);
+        recorder.observe_node(self.now, machine, effects);
+    }
+
+    /// Records that a service is about to start, or has been frozen, thawed or ended.
+    pub(super) fn record_process(&self, id: NodeId, process: Process) {
+        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else { return };
+        let mut recorder = recorder.borrow_mut();
+        recorder.observe_cuts(self);
+        recorder.add_process(self, machine, process);
+        recorder.observe_orphans(self);
+    }
+}
+
+impl HistoryRecorder {
+    fn add(&mut self, at: Time, fact: Fact) {
+        self.builder.add(Record { at: at.0, fact });
+    }
+
+    fn add_process(&mut self, world: &World, machine: &Machine, process: Process) {
+        let node = machine.name.clone();
+        let has_failed = self.services.get(&node).is_some_and(|service| service.has_failed);
+        let state = if process == Process::Stopped && has_failed { Process::Crashed } else { process };
+        if state == Process::Running {
+            self.orphans.remove(&node);
+        } else if let Some(service) = self.services.get(&node) {
+            self.orphans.insert(node.clone(), service.active.iter().copied().collect());
+        }
+        if machine.engine.is_none() {
+            self.services.remove(&node);
+        }
+        self.add(world.now, Fact::Process { node, state });
+    }
+
+    fn observe_node(&mut self, at: Time, machine: &Machine, effects: &[Effect]) {
+        let Some(engine) = &machine.engine else { return };
+        let new_service = || Service {
+            observer: NodeObserver::new(&machine.name, engine.config().forced),
+            active: BTreeSet::new(),
+            has_failed: false,
+        };
+        let service = self.services.entry(machine.name.clone()).or_insert_with(new_service);
+        service.has_failed |= effects.iter().any(|effect| matches!(effect, Effect::Fatal(_)));
+        let mut records = Vec::new();
+        service.observer.observe(at, machine.clock(at), engine, effects, &mut records);
+        for record in records {
+            match record.fact {
+                Fact::Resource { resource, activity: Activity::Stopped, .. } => _ = service.active.remove(&resource),
+                Fact::Resource { resource, .. } => _ = service.active.insert(resource),
+                _ => {}
+            }
+            self.builder.add(record);
+        }
+    }
+
+    fn observe_state(&mut self, at: Time, machine: &Machine, effects: &[Effect]) {
+        let Some(engine) = &machine.engine else { return };
+        let mut records = Vec::new();
+        self.states.entry(machine.lineage).or_default().observe(at, engine, effects, &mut records);
+        records.into_iter().for_each(|record| self.builder.add(record));
+    }
+
+    fn observe_faults(&mut self, world: &World) {
+        self.observe_cuts(world);
+        self.observe_orphans(world);
+    }
+
+    fn observe_orphans(&mut self, world: &World) {
+        for (node, resources) in &mut self.orphans {
+            let machine = world.machines.values().find(|machine| machine.name == *node);
+            // The monitors of a dead service end within moments, and nobody is served meanwhile.
+            let is_kept =
+                |machine: &Machine, id: &Guid| machine.engine.is_some() || machine.isolated_until.contains_key(id);
+            let runs = |id: &Guid| {
+                machine
+                    .is_some_and(|m| is_kept(m, id) && m.instances.get(id).is_some_and(|instance| instance.is_running))
+            };
+            for resource in resources.extract_if(.., |id| !runs(id)) {
+                let fact = Fact::Resource { node: node.clone(), resource, activity: Activity::Stopped, failure: None };
+                self.builder.add(Record { at: world.now.0, fact });
+            }
+        }
+        self.orphans.retain(|_, resources| !resources.is_empty());
+    }
+
+    fn observe_cuts(&mut self, world: &World) {
+        let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
+        let broken_devices = || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
+        let RawCuts { links, network_links, cables, storage, sites, devices } = &self.cuts;
+        if (links, network_links, cables, storage)
+            == (&world.cuts, &world.network_cuts, &world.unplugged, &world.storage_cuts)
+            && sites.iter().eq(down_sites())
+            && devices.iter().map(|(id, _)| id).eq(broken_devices())
+        {
+            return;
+        }
+        let with_name = |id: &Guid| {
+            let known = devices.iter().find(|(known, _)| known == id).cloned();
+            known.unwrap_or_else(|| (*id, world.resource_name(*id)))
+        };
+        self.cuts = RawCuts {
+            links: world.cuts.clone(),
+            network_links: world.network_cuts.clone(),
+            cables: world.unplugged.clone(),
+            storage: world.storage_cuts.clone(),
+            sites: down_sites().cloned().collect(),
+            devices: broken_devices().map(with_name).collect(),
+        };
+        self.add_cuts(world);
+    }
+
+    fn add_cuts(&mut self, world: &World) {
+        let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
+        let ends = |(from, to): (NodeId, NodeId)| name(&from).zip(name(&to)).filter(|_| from != to);
+        let partial =
+            world.network_cuts.iter().map(|(from, to, _)| (*from, *to)).filter(|link| !world.cuts.contains(link));
+        let cuts = Cuts {
+            links: world.cuts.iter().copied().filter_map(ends).collect(),
+            partial_links: partial.filter_map(ends).collect(),
+            cables: world.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
+            storage: world.storage_cuts.iter().filter_map(name).collect(),
+            sites: self.cuts.sites.iter().cloned().collect(),
+            devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
+            limitations: BTreeSet::new(),
+        };
+        self.add(world.now, Fact::Cuts(cuts));
+    }
+}

@@ -1,0 +1,358 @@
+//! The life cycle of a machine's service: start, kill, freeze, stop, force quorum, rejoin.
+
+use wolfden_api::{Millis, NodeId, RequestError, Time};
+use wolfden_engine::replica::{StoredState, VoterId};
+use wolfden_engine::state::{CommandOutput, NodeCommand};
+use wolfden_engine::{Engine, EngineConfig, Event, Lineage};
+use wolfden_view::history::Process;
+
+use super::events::SimEvent;
+use super::{Observation, ObservationPoint, World};
+use crate::machine::{Machine, Rejoining};
+use crate::rng::Rng;
+
+const REJOIN_RETRY_INTERVAL: Millis = Millis(500);
+/// A rejoin request without a response is repeated after this long.
+const REJOIN_TIMEOUT: Millis = Millis(25_000);
+/// The offset of a wrong clock.
+const TEN_YEARS_MS: i64 = 10 * 365 * 86_400_000;
+/// The drift of clocks under the `clocks_run_fast` sabotage.
+const FAST_CLOCK_DRIFT_PPM: i64 = 2_000_000;
+
+/// How a service is started.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StartMode {
+    Normal,
+    ForceQuorum,
+    PreventQuorum,
+}
+
+impl World {
+    pub(super) fn new_machine(&self, id: NodeId, name: &str, voter: VoterId, stored: StoredState) -> Machine {
+        let drift = if self.sabotage.clocks_run_fast { FAST_CLOCK_DRIFT_PPM } else { 0 };
+        Machine { drift, ..Machine::new(id, name, voter, stored) }
+    }
+
+    /// The lineage that was forced last.
+    pub(super) fn newest_lineage(&self) -> Lineage {
+        self.machines.values().map(|m| m.lineage).max().unwrap_or_default()
+    }
+
+    /// Starts the service on a machine. Its previous monitors are gone by then.
+    pub fn start(&mut self, id: NodeId) {
+        self.start_with(id, StartMode::Normal);
+    }
+
+    /// Starts a machine's service with prevent quorum: it may join a cluster, but not form one.
+    pub fn start_with_prevent_quorum(&mut self, id: NodeId) {
+        self.start_with(id, StartMode::PreventQuorum);
+    }
+
+    /// Starts a machine's service with force quorum: its store becomes authoritative, in a new lineage. If the store
+    /// never belonged to a cluster, it cannot be forced and the service does not start.
+    pub fn start_with_force_quorum(&mut self, id: NodeId) {
+        let draw = self.device_rng.next_u64();
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else { return };
+        machine.end_resources();
+        let mut stored = machine.stored.clone();
+        match stored.force_sole_voter(machine.voter) {
+            Ok(()) => {
+                // Raise the lineage first: a forced store that kept its old lineage would form a second majority.
+                machine.lineage = Lineage { number: machine.lineage.number + 1, tie_breaker: draw };
+                machine.rejoining = None;
+                machine.stored = stored;
+                machine.reset_recorded_progress();
+                self.force_count += 1;
+                self.start_with(id, StartMode::ForceQuorum);
+            }
+            Err(error) => {
+                self.observations.push(Observation::Action(format!("quorum cannot be forced on node {id}: {error}")))
+            }
+        }
+    }
+
+    fn start_with(&mut self, id: NodeId, mode: StartMode) {
+        let (incarnation, seed, sabotage) = (self.next_incarnation, self.seed, self.sabotage.engine);
+        let networks = self.networks.networks_of(id.0).filter(|_| self.networks.has_several());
+        let interfaces = networks.map(|network| format!("10.{network}.0.{id}/16")).collect();
+        if self.machines.get(&id).is_none_or(|machine| machine.engine.is_some() || machine.rejoining.is_some()) {
+            return;
+        }
+        self.record_process(id, Process::Running);
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        self.next_incarnation += 1;
+        self.running_version += 1;
+        machine.end_resources();
+        machine.end_service();
+        machine.incarnation = incarnation;
+        if self.wrong_clocks {
+            machine.skew = *Rng::new(seed ^ incarnation).pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS]).unwrap_or(&0);
+        }
+        machine.replay_end = machine.stored.last_index();
+        machine.stopped = false;
+        let config = EngineConfig {
+            node: id,
+            voter: machine.voter,
+            incarnation,
+            address: machine.name.clone(),
+            interfaces,
+            version: String::new(),
+            seed,
+            lineage: machine.lineage,
+            forced: mode == StartMode::ForceQuorum,
+            prevent_quorum: mode == StartMode::PreventQuorum,
+            sabotage,
+        };
+        let now = machine.clock(self.now);
+        let engine = Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
+        machine.engine = Some(engine.expect("a store that the engine wrote is valid"));
+        let minutes = machine.utc_offset_minutes;
+        self.step(id, self.media_sense(id));
+        self.step(id, Event::UtcOffset { minutes });
+    }
+
+    /// Puts the machine into another time zone, as daylight saving time does too.
+    pub fn set_utc_offset(&mut self, id: NodeId, minutes: i16) {
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        machine.utc_offset_minutes = minutes;
+        let incarnation = machine.incarnation;
+        self.schedule(
+            self.now,
+            SimEvent::Deliver { node: id, incarnation, event: Box::new(Event::UtcOffset { minutes }) },
+        );
+    }
+
+    /// Sets the machine's wall clock while the service keeps running.
+    pub fn set_clock(&mut self, id: NodeId, wall_clock: Time) {
+        self.step(id, Event::Clock { wall_time: wall_clock });
+    }
+
+    /// Cuts a machine's power: its service, monitors and resources stop at once.
+    pub fn kill(&mut self, id: NodeId) {
+        self.end_abruptly(id, Process::Killed);
+        if let Some(machine) = self.machines.get_mut(&id) {
+            machine.end_resources();
+        }
+        self.running_version += 1;
+    }
+
+    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at the latest. Resources
+    /// with a ResiliencyPeriod keep running until it is over.
+    pub fn kill_service(&mut self, id: NodeId) {
+        self.end_abruptly(id, Process::ServiceKilled);
+    }
+
+    /// Like [`World::kill_service`]; `end` is what the history says of it.
+    pub(super) fn end_abruptly(&mut self, id: NodeId, end: Process) {
+        self.notify_observer(ObservationPoint::Step);
+        let linger = self.rng.between(0, 50);
+        let now = self.now;
+        let rolls_back = self.sabotage.store_rolls_back;
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
+        if machine.engine.is_some() {
+            machine.isolated_until = machine.isolation_deadlines().collect();
+        }
+        machine.end_service();
+        if rolls_back && let Some(before) = machine.previous_store.take() {
+            machine.stored = *before;
+        }
+        self.wakeups.remove(&id);
+        let noticed_at = lease.map_or(now, |l| l.min(now + Millis(linger)).max(now));
+        let incarnation = machine.incarnation;
+        self.schedule(noticed_at, SimEvent::CheckOrphans { node: id, incarnation });
+        self.record_process(id, end);
+    }
+
+    /// Suspends a machine's service, monitors and resources. Its watchdog still fences them when the lease expires.
+    pub fn freeze(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_some()) else { return };
+        machine.is_suspended = true;
+        self.running_version += 1;
+        if machine.frozen {
+            self.record_process(id, Process::Frozen);
+        } else {
+            self.freeze_service(id);
+        }
+    }
+
+    /// SIGSTOP of the service: its resources keep running until the monitors' lease ends.
+    pub fn freeze_service(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.is_responsive()) else { return };
+        machine.frozen = true;
+        let process = if machine.is_suspended { Process::Frozen } else { Process::ServiceFrozen };
+        let lease = machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
+        let incarnation = machine.incarnation;
+        let ends = machine.isolation_deadlines().map(|(_, end)| end).chain(lease);
+        let end = ends.min().unwrap_or(self.now).max(self.now);
+        self.schedule(end, SimEvent::CheckOrphans { node: id, incarnation });
+        self.record_process(id, process);
+    }
+
+    /// Resumes a frozen service or machine, like SIGCONT.
+    pub fn thaw(&mut self, id: NodeId) {
+        self.notify_observer(ObservationPoint::Step);
+        let now = self.now;
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.frozen) else { return };
+        machine.frozen = false;
+        machine.is_suspended = false;
+        self.running_version += 1;
+        machine.thawed_at = now;
+        self.record_faults();
+        self.record_process(id, Process::Running);
+        self.step(id, self.media_sense(id));
+    }
+
+    /// Asks the service to stop gracefully.
+    pub fn stop(&mut self, id: NodeId) {
+        if self.machines.get(&id).is_some_and(Machine::is_responsive) {
+            self.step(id, Event::Stop);
+        }
+    }
+
+    /// Tells the service that the whole cluster is to stop, as a lab tells each at its end.
+    pub fn stop_with_cluster(&mut self, id: NodeId) {
+        if self.machines.get(&id).is_some_and(Machine::is_responsive) {
+            self.step(id, Event::StopCluster);
+        }
+    }
+
+    /// Transfers the raft leadership to this node. False if that does not succeed within a second, as for a node
+    /// without a vote.
+    pub fn elect(&mut self, id: NodeId) -> bool {
+        let leader = self.machines.values_mut().find(|machine| machine.is_leader()).filter(|machine| machine.id != id);
+        if let Some(from) =
+            leader.and_then(|machine| machine.engine.as_mut()?.transfer_leadership(id).then_some(machine.id))
+        {
+            self.step(from, Event::Tick);
+        }
+        self.run_until(self.now + Millis(1_000), |_| {});
+        self.machines.get(&id).is_some_and(Machine::is_leader)
+    }
+
+    // ---- backups ----
+
+    /// Backs up a machine's store as it currently is on disk.
+    pub fn back_up(&mut self, id: NodeId) {
+        if let Some(machine) = self.machines.get_mut(&id).filter(|m| m.rejoining.is_none()) {
+            machine.backup = Some(Box::new((machine.voter, machine.lineage, machine.stored.clone())));
+        }
+    }
+
+    /// Stops a machine's service, restores its store from the backup, and restarts it.
+    ///
+    /// A real service detects that its files were replaced and rejoins at once. Here it does so only when the other
+    /// nodes would not notice, so their records must catch all other cases.
+    pub fn restore_backup(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else { return };
+        let (voter, lineage) = (machine.voter, machine.lineage);
+        let Some((backup_voter, backup_lineage, stored)) = machine.backup.as_deref().cloned() else { return };
+        if machine.stored.log_position() == stored.log_position() || backup_lineage != lineage {
+            return;
+        }
+        let detects_rollback = |other: &Machine| {
+            let recorded = other.stored.peer_records.get(&voter);
+            recorded.is_some_and(|recorded| !stored.log_position().covers(recorded.position))
+        };
+        // One at a time: a rollback of all nodes could not be detected.
+        if self.machines.values().any(|other| other.is_rolled_back || other.rejoining.is_some()) {
+            return;
+        }
+        let is_detectable = backup_voter == voter && self.machines.values().all(|m| m.id == id || detects_rollback(m));
+        self.kill_service(id);
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        machine.restore_count += 1;
+        if is_detectable {
+            machine.stored = stored;
+            machine.is_rolled_back = true;
+            machine.reset_recorded_progress();
+            self.start(id);
+        } else {
+            let via = self.machines.keys().copied().find(|other| *other != id).unwrap_or(id);
+            self.rejoin(id, lineage, via);
+        }
+    }
+
+    // ---- rejoining ----
+
+    /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The service ends, the store
+    /// is discarded, and the node joins with an empty one.
+    pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
+        self.notify_observer(ObservationPoint::Step);
+        self.rejoin_count += 1;
+        let attempt = self.rejoin_count;
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        machine.end_service();
+        machine.end_resources();
+        machine.is_rolled_back = false;
+        machine.stored = StoredState::empty();
+        machine.reset_recorded_progress();
+        machine.rejoining = Some(Rejoining { attempt, lineage, via, pending_request: None });
+        self.wakeups.remove(&id);
+        self.running_version += 1;
+        self.record_process(id, Process::Stopped);
+        self.schedule(self.now + Millis(1), SimEvent::Rejoin { node: id, attempt });
+    }
+
+    /// Sends a join request to a reachable node of the new lineage, and schedules the next attempt.
+    pub(super) fn rejoin_step(&mut self, id: NodeId, attempt: u64) {
+        let Some(machine) = self.machines.get(&id) else { return };
+        let Some(Rejoining { lineage, via, pending_request, .. }) = machine.rejoining.filter(|r| r.attempt == attempt)
+        else {
+            return;
+        };
+        let name = machine.name.clone();
+        let is_waiting = pending_request.is_some_and(|(_, contact, incarnation, at)| {
+            let is_running =
+                self.machines.get(&contact).is_some_and(|m| m.incarnation == incarnation && m.engine.is_some());
+            is_running && self.now.since(at) < REJOIN_TIMEOUT
+        });
+        let is_reachable = |other: NodeId| self.is_connected(id, other);
+        let is_candidate = |m: &&Machine| m.id != id && m.is_responsive() && m.lineage >= lineage && is_reachable(m.id);
+        let contact = self.machines.values().filter(is_candidate).max_by_key(|m| (m.lineage, m.id == via, m.id));
+        let may_ask = !is_waiting || self.sabotage.rejoins_twice;
+        if let Some((contact, incarnation)) = contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation)) {
+            let ticket = self.next_ticket;
+            let pending_request = Some((ticket, contact, incarnation, self.now));
+            if !is_waiting && let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
+                rejoining.pending_request = pending_request;
+            }
+            let command = NodeCommand::AddNode { name: name.clone(), address: name };
+            let assigned = self.submit(contact, command);
+            assert_eq!(assigned, ticket, "tickets are sequential");
+        }
+        self.schedule(self.now + REJOIN_RETRY_INTERVAL, SimEvent::Rejoin { node: id, attempt });
+    }
+
+    /// Handles a reply if it is the one to a join request.
+    pub(super) fn on_rejoin_reply(
+        &mut self,
+        ticket: u64,
+        contact: NodeId,
+        result: &Result<CommandOutput, RequestError>,
+    ) {
+        let is_requester =
+            |m: &&Machine| m.rejoining.is_some_and(|r| r.pending_request.is_some_and(|(t, ..)| t == ticket));
+        let Some(id) = self.machines.values().find(is_requester).map(|m| m.id) else { return };
+        let lineage = self.machines.get(&contact).map(|m| m.lineage);
+        let (Ok(CommandOutput::Node { node, voter }), Some(lineage)) = (result, lineage) else {
+            // Refused: the next attempt retries.
+            if let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
+                rejoining.pending_request = None;
+            }
+            return;
+        };
+        if *node != id && self.machines.contains_key(node) {
+            return;
+        }
+        let Some(mut machine) = self.machines.remove(&id) else { return };
+        machine.rejoining = None;
+        machine.id = *node;
+        machine.voter = *voter;
+        machine.lineage = lineage;
+        machine.stored = StoredState::empty();
+        machine.reset_recorded_progress();
+        self.machines.insert(*node, machine);
+        self.schedule(self.now + Millis(1), SimEvent::Start { node: *node });
+    }
+}

@@ -1,0 +1,142 @@
+//! The links between machines and their cables: what is cut, and whether a message gets through.
+//!
+//! Nobody is told of a cut link; only heartbeats reveal it. A machine sees at once that its own cable is pulled. Which
+//! machine is on which network is taken from the cluster's state, so that it also holds for a copy of another cluster.
+
+use clusreg::VecSet;
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::Event;
+use wolfden_engine::state::Route;
+
+use super::World;
+use crate::machine::Machine;
+
+impl World {
+    /// Cuts or repairs a link, both ways.
+    pub fn cut(&mut self, a: NodeId, b: NodeId, cut: bool) {
+        self.cut_one_way((a, b), cut);
+        self.cut_one_way((b, a), cut);
+    }
+
+    /// Cuts one direction of a link, or repairs it on all networks.
+    pub(super) fn cut_one_way(&mut self, link: (NodeId, NodeId), cut: bool) {
+        if cut {
+            self.cuts.insert(link);
+        } else {
+            self.cuts.remove(&link);
+            self.network_cuts.retain(|(from, to, _)| (*from, *to) != link);
+        }
+    }
+
+    /// Cuts or repairs a link of one network, both ways. That includes a cross-subnet route with one end there.
+    pub fn cut_network_link(&mut self, a: NodeId, b: NodeId, network: Guid, cut: bool) {
+        for link in [(a, b, network), (b, a, network)] {
+            if cut {
+                self.network_cuts.insert(link);
+            } else {
+                self.network_cuts.remove(&link);
+            }
+        }
+    }
+
+    /// Pulls or plugs in a machine's cable on one network, or all of its cables. Cables that it lacks are ignored.
+    pub fn cut_cables(&mut self, node: NodeId, network: Option<Guid>, cut: bool) {
+        let is_meant = |id: &Guid| network.is_none_or(|network| network == *id);
+        let count = self.unplugged.len();
+        if cut {
+            let cables: Vec<_> = self.networks_of(node).filter(is_meant).map(|network| (node, network)).collect();
+            self.unplugged.extend(cables);
+        } else {
+            self.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
+        }
+        self.running_version += 1;
+        if self.unplugged.len() != count && self.machines.get(&node).is_some_and(Machine::is_responsive) {
+            self.step(node, self.media_sense(node));
+        }
+    }
+
+    /// The cables that are pulled, by machine and network.
+    #[must_use]
+    pub fn pulled_cables(&self) -> &VecSet<(NodeId, Guid)> {
+        &self.unplugged
+    }
+
+    /// Repairs all links, and plugs in all cables.
+    pub fn repair_links(&mut self) {
+        self.cuts.clear();
+        self.network_cuts.clear();
+        self.sites.repair_links();
+        while let Some(&(node, _)) = self.unplugged.first() {
+            self.cut_cables(node, None, false);
+        }
+    }
+
+    /// What a machine's adapters say about their cables.
+    pub(super) fn media_sense(&self, node: NodeId) -> Event {
+        let own = self.unplugged.iter().filter(|(other, _)| *other == node);
+        Event::MediaSense { disconnected: own.map(|(_, network)| *network).collect() }
+    }
+
+    /// Whether a machine's cables are pulled on all networks that clients use.
+    #[must_use]
+    pub fn is_cut_off_from_clients(&self, node: NodeId) -> bool {
+        let is_pulled = |network| self.unplugged.contains(&(node, network));
+        !self.unplugged.is_empty()
+            && self.newest_state().is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
+    }
+
+    /// Whether all cables of a machine are pulled.
+    pub(super) fn is_unplugged(&self, node: NodeId) -> bool {
+        self.unplugged.iter().any(|(other, _)| *other == node)
+            && self.networks_of(node).all(|network| self.unplugged.contains(&(node, network)))
+    }
+
+    /// Whether a message gets through to the receiver's interface on this network; `None` means the first route.
+    pub(super) fn can_deliver(&self, from: NodeId, to: NodeId, network: Option<Guid>) -> bool {
+        if self.cuts.contains(&(from, to)) {
+            return false;
+        }
+        if from == to || self.network_cuts.is_empty() && self.unplugged.is_empty() {
+            return true;
+        }
+        let route = self.routes(from, to).find(|route| network.is_none_or(|network| network == route.remote.id));
+        let ends = match route {
+            Some(route) => [(from, Some(route.local.id)), (to, Some(route.remote.id))],
+            None => [(from, self.networks_of(from).next()), (to, network.or_else(|| self.networks_of(to).next()))],
+        };
+        let is_broken =
+            |end, network| self.unplugged.contains(&(end, network)) || self.network_cuts.contains(&(from, to, network));
+        !ends.into_iter().any(|(end, network)| network.is_some_and(|network| is_broken(end, network)))
+    }
+
+    /// The id of the cluster's network at this index.
+    #[must_use]
+    pub fn network(&self, index: usize) -> Option<Guid> {
+        self.newest_state()?.config.networks.get(index).map(|network| network.id)
+    }
+
+    /// Whether two machines can exchange messages by some route.
+    #[must_use]
+    pub fn is_connected(&self, a: NodeId, b: NodeId) -> bool {
+        let works = |at_a, at_b| self.can_deliver(a, b, at_b) && self.can_deliver(b, a, at_a);
+        works(None, None) || self.routes(a, b).any(|route| works(Some(route.local.id), Some(route.remote.id)))
+    }
+
+    /// Whether all machines can exchange messages.
+    #[must_use]
+    pub fn is_fully_connected(&self) -> bool {
+        let unplugged: VecSet<NodeId> = self.unplugged.iter().map(|(node, _)| *node).collect();
+        let with_cable = unplugged.iter().flat_map(|a| self.machines.keys().map(move |b| (*a, *b)));
+        let mut pairs = self.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(with_cable);
+        self.cuts.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
+    }
+
+    fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {
+        self.newest_state().into_iter().flat_map(move |state| state.routes(from, to))
+    }
+
+    fn networks_of(&self, node: NodeId) -> impl Iterator<Item = Guid> {
+        let networks = self.newest_state().into_iter().flat_map(|state| &state.config.networks);
+        networks.filter(move |network| network.has_node(node)).map(|network| network.id)
+    }
+}

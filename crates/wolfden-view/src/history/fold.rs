@@ -1,0 +1,298 @@
+//! The fold: applies records in the order of their times, and after each instant updates lanes, incidents and headline.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use wolfden_api::{Guid, names};
+use wolfden_engine::{Activity, Lineage};
+
+use super::headline::HeadlineContent;
+use super::incidents::{ActiveCut, Incidents, Item, NodeDelay, StepKind};
+use super::nodes::{NodeTrack, Votes};
+use super::output::{
+    CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus, WitnessSpan, WitnessStatus,
+};
+use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
+use super::roles::{RoleCounts, RoleTrack};
+use super::spans::Spans;
+use super::text::{CutStatus, sort_key};
+
+/// How many lineages are remembered. There is more than one only after a forced quorum.
+const MAX_LINEAGES: usize = 8;
+/// How many deleted roles are remembered.
+const MAX_DELETED_ROLES: usize = 200;
+
+/// All that is known at one time, and the lanes that have led there.
+#[derive(Clone, Debug, Default)]
+pub(super) struct HistoryState {
+    /// When the lanes begin: as soon as the cluster's nodes are known.
+    pub(super) from: Option<u64>,
+    pub(super) now: u64,
+    pub(super) states: BTreeMap<Lineage, AgreedState>,
+    /// The one that is shown: the newest that has quorum, or had it last.
+    pub(super) lineage: Lineage,
+    /// The one that was shown at the last update of the nodes.
+    pub(super) lineage_of_nodes: Lineage,
+    /// Until then the nodes replay their logs, so what changes in the replicated state has happened earlier.
+    pub(super) has_had_quorum: bool,
+    pub(super) nodes: BTreeMap<String, NodeTrack>,
+    pub(super) roles: BTreeMap<Guid, RoleTrack>,
+    pub(super) counts: RoleCounts,
+    /// By resource: the nodes that have last reported it as not stopped.
+    pub(super) activities: BTreeMap<Guid, BTreeMap<String, Activity>>,
+    /// The role of each resource.
+    pub(super) role_of: BTreeMap<Guid, Guid>,
+    pub(super) cuts: Spans<Cuts>,
+    pub(super) votes: Spans<Votes>,
+    pub(super) witness: Spans<(WitnessStatus, Option<String>)>,
+    pub(super) incidents: Incidents,
+    pub(super) headlines: Spans<HeadlineContent>,
+    /// Whether anything about nodes has changed since the last update.
+    pub(super) are_nodes_dirty: bool,
+    /// The roles about which something has.
+    pub(super) dirty_roles: BTreeSet<Guid>,
+}
+
+/// The replicated state of one lineage, each part with the log index of its record.
+#[derive(Clone, Debug, Default)]
+pub(super) struct AgreedState {
+    pub(super) membership: Option<(u64, Membership)>,
+    /// `None`: deleted.
+    roles: BTreeMap<Guid, (u64, Option<Role>)>,
+    /// A role that is not in `roles` did not exist at this index.
+    complete_at: u64,
+}
+
+impl AgreedState {
+    pub(super) fn role(&self, id: Guid) -> Option<&Role> {
+        self.roles.get(&id)?.1.as_ref()
+    }
+
+    pub(super) fn role_ids(&self) -> impl Iterator<Item = Guid> {
+        self.roles.keys().copied()
+    }
+
+    /// False if a newer record is known.
+    fn set_role(&mut self, id: Guid, index: u64, role: Option<Role>) -> bool {
+        let is_new = self.roles.get(&id).map_or(index >= self.complete_at, |(known, _)| index > *known);
+        if is_new {
+            self.roles.insert(id, (index, role));
+        }
+        is_new
+    }
+
+    fn forget_deleted_roles(&mut self) {
+        let deleted = || self.roles.values().filter(|(_, role)| role.is_none()).map(|(index, _)| *index);
+        if deleted().count() > MAX_DELETED_ROLES
+            && let Some(oldest) = deleted().min()
+        {
+            self.complete_at = self.complete_at.max(oldest);
+            self.roles.retain(|_, (index, role)| role.is_some() || *index > oldest);
+        }
+    }
+}
+
+impl HistoryState {
+    /// Applies a record. One from the past counts as of now.
+    pub(super) fn apply(&mut self, record: &Record) {
+        // An injected fault hits the state that was there before it, even within one millisecond.
+        if record.at > self.now || matches!(record.fact, Fact::Process { .. } | Fact::Cuts(_)) {
+            self.update();
+            self.now = self.now.max(record.at);
+        }
+        match &record.fact {
+            Fact::RecordsBegin { node } => self.on_records_begin(node),
+            Fact::RecordsEnd { node } => self.node(node).on_records_end(),
+            Fact::Node { node, report } => self.on_report(node, report),
+            Fact::Resource { node, resource, activity, failure } => {
+                self.on_activity(node, *resource, *activity, failure.as_deref());
+            }
+            Fact::LastHeard { node } => self.node(node).on_last_heard(),
+            Fact::Replicated { version, object } => self.on_replicated(*version, object),
+            Fact::Process { node, state } => self.on_process(node, *state),
+            Fact::NodeDeleted { node } => self.on_node_deleted(node),
+            Fact::Cuts(cuts) => self.on_cuts(cuts),
+            Fact::Stalled { length_ms } => self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at),
+            Fact::Delayed { node, delay, length_ms } => {
+                self.incidents.add_delay(NodeDelay {
+                    node: node.clone(),
+                    delay: *delay,
+                    length_ms: *length_ms,
+                    until: record.at,
+                });
+            }
+        }
+    }
+
+    /// Brings the lanes, the incidents and the headline up to date with the records so far.
+    pub(super) fn update(&mut self) {
+        if !self.are_nodes_dirty && self.dirty_roles.is_empty() {
+            return;
+        }
+        if std::mem::take(&mut self.are_nodes_dirty) {
+            self.choose_lineage();
+            self.update_nodes();
+        }
+        if self.from.is_some() {
+            std::mem::take(&mut self.dirty_roles).into_iter().for_each(|id| self.update_role(id));
+            let headline = self.headline();
+            self.headlines.set(self.now, headline);
+        }
+    }
+
+    pub(super) fn membership(&self) -> Option<&Membership> {
+        self.states.get(&self.lineage)?.membership.as_ref().map(|(_, membership)| membership)
+    }
+
+    /// A node that a record is about.
+    pub(super) fn node(&mut self, name: &str) -> &mut NodeTrack {
+        self.are_nodes_dirty = true;
+        self.nodes.entry(name.to_owned()).or_default()
+    }
+
+    fn on_replicated(&mut self, Version { lineage, index }: Version, object: &Replicated) {
+        let state = self.states.entry(lineage).or_default();
+        let mut changed = Vec::new();
+        match object {
+            Replicated::Membership(membership) => {
+                if state.membership.as_ref().is_none_or(|(known, _)| index > *known) {
+                    state.membership = Some((index, membership.clone()));
+                    self.are_nodes_dirty = true;
+                    // What happens to a node is told before what follows from that for its roles.
+                    if self.from.is_some() && lineage == self.lineage {
+                        self.update_nodes();
+                    }
+                }
+            }
+            Replicated::Roles(ids) => {
+                state.complete_at = state.complete_at.max(index);
+                changed = state.role_ids().filter(|id| !ids.contains(id)).collect();
+                changed.retain(|id| state.set_role(*id, index, None));
+            }
+            Replicated::Role(role) => {
+                changed.extend(state.set_role(role.id, index, Some(role.clone())).then_some(role.id))
+            }
+            Replicated::RoleDeleted(id) => {
+                changed.extend(state.set_role(*id, index, None).then_some(*id));
+                state.forget_deleted_roles();
+                self.forget_deleted_lanes();
+            }
+        }
+        if lineage == self.lineage {
+            let is_old = !self.has_had_quorum;
+            changed.into_iter().for_each(|id| self.on_role_record(id, is_old));
+        }
+        if self.states.len() > MAX_LINEAGES
+            && let Some(oldest) = self.states.keys().copied().find(|other| *other != self.lineage)
+        {
+            self.states.remove(&oldest);
+        }
+    }
+
+    fn forget_deleted_lanes(&mut self) {
+        let deleted = || self.roles.iter().filter(|(_, track)| track.status() == Some(RoleStatus::Deleted));
+        if deleted().count() > MAX_DELETED_ROLES
+            && let Some(oldest) = deleted().min_by_key(|(_, track)| track.changed_at).map(|(id, _)| *id)
+        {
+            self.roles.remove(&oldest);
+        }
+    }
+
+    fn choose_lineage(&mut self) {
+        let is_known = |lineage: &Lineage| self.states.get(lineage).is_some_and(|state| state.membership.is_some());
+        let quorate = self.nodes.values().filter_map(NodeTrack::quorate_lineage).filter(is_known).max();
+        let chosen =
+            quorate.or(Some(self.lineage).filter(is_known)).or_else(|| self.states.keys().copied().rfind(is_known));
+        if let Some(lineage) = chosen.filter(|lineage| *lineage != self.lineage) {
+            self.lineage = lineage;
+            let ids: BTreeSet<Guid> = self.states[&lineage].role_ids().chain(self.roles.keys().copied()).collect();
+            ids.into_iter().for_each(|id| self.on_role_record(id, true));
+        }
+    }
+
+    fn on_cuts(&mut self, cuts: &Cuts) {
+        let before = self.cuts.last().cloned().unwrap_or_default();
+        let (made, restored) = (cuts.without(&before), before.without(cuts));
+        self.cuts.set(self.now, cuts.clone());
+        self.are_nodes_dirty |= before != *cuts;
+        if self.from.is_none() {
+            return;
+        }
+        if !restored.is_empty() {
+            let of_fault = self.incidents.active_cuts.iter().rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
+            let number = self.incidents.for_repair(self.now, of_fault.map(|cut| cut.incident));
+            self.incidents.add(
+                number,
+                self.now,
+                StepKind::Restored,
+                Item { cuts: Some(Box::new(restored)), ..Item::default() },
+            );
+        }
+
+        self.incidents.active_cuts.retain_mut(|cut| {
+            let ended = cut.cuts.without(cuts);
+            cut.cuts = cut.cuts.without(&ended);
+            !cut.cuts.is_empty()
+        });
+        if !made.is_empty() {
+            let item = Item { cuts: Some(Box::new(made.clone())), ..Item::default() };
+            let incident = self.incidents.add_cause(self.now, StepKind::Cut, item);
+            self.incidents.active_cuts.push(ActiveCut { incident, since: self.now, cuts: made });
+        }
+    }
+
+    pub(super) fn history(&self, now: u64) -> History {
+        let to = now.max(self.now);
+        let node_lane = |(name, track): (&String, &NodeTrack)| NodeLane {
+            id: track.id,
+            name: name.clone(),
+            spans: track.spans.iter(to).map(|(from, to, state)| NodeSpan { from, to, state: *state }).collect(),
+        };
+        let mut nodes: Vec<NodeLane> = self.nodes.iter().map(node_lane).filter(|lane| !lane.spans.is_empty()).collect();
+        nodes.sort_by(|a, b| sort_key(&a.name).cmp(&sort_key(&b.name)));
+        let mut roles: Vec<_> = self.roles.iter().filter_map(|(id, track)| track.lane(*id, to)).collect();
+        roles.sort_by(|a, b| a.name.cmp(&b.name));
+        let quorum = self.votes.iter(to).map(|(from, to, votes)| QuorumSpan {
+            from,
+            to,
+            state: votes.status,
+            votes: votes.total,
+            needed: votes.needed(),
+            voters: votes.voters.clone(),
+            present: votes.present.clone(),
+        });
+        let witness = || {
+            self.witness.iter(to).map(|(from, to, (state, node))| WitnessSpan {
+                from,
+                to,
+                state: *state,
+                node: node.clone(),
+            })
+        };
+        let has_witness = witness().any(|span| span.state != WitnessStatus::Absent);
+        let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
+        let cuts =
+            cuts.map(|(from, to, cuts)| CutSpan { from, to, text: cuts.describe(CutStatus::InForce).to_string() });
+        let mut headlines: Vec<Headline> = self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
+        headlines.extend(self.headline_about_missing_answers().map(|content| content.at(to)));
+        let not_answering =
+            self.nodes.iter().filter(|(_, track)| track.is_not_answering()).map(|(name, _)| name.clone());
+        History {
+            from: self.from.unwrap_or(to),
+            to,
+            nodes,
+            roles,
+            quorum: quorum.collect(),
+            witness: witness().filter(|_| has_witness).collect(),
+            cuts: cuts.collect(),
+            incidents: self.incidents.describe(to),
+            headlines,
+            not_answering: not_answering.collect(),
+        }
+    }
+
+    pub(super) fn resource_lanes(&self, role: &str, now: u64) -> Vec<ResourceLane> {
+        let is_meant =
+            |track: &&RoleTrack| names::same(&track.name, role) && track.status() != Some(RoleStatus::Deleted);
+        self.roles.values().find(is_meant).map(|track| track.resource_lanes(now.max(self.now))).unwrap_or_default()
+    }
+}

@@ -1,0 +1,388 @@
+//! Turns the steps of an engine into records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use wolfden_api::call::Cause;
+use wolfden_api::codes::events::{RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE};
+use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_engine::state::{
+    ClusterState, DrainStatus, Group, InterfaceState, Network, NetworkState, Node, NodeState, Resource, ResourceState,
+};
+use wolfden_engine::{Activity, Change, Effect, Engine, MembershipPhase, Notice, Subject};
+
+use super::record::{
+    Fact, FailureDecision, Member, MemberState, Membership, NodeReport, Record, Replicated, Role, RoleResource,
+    StopReason, Version, Witness,
+};
+use crate::lookup::node_name;
+
+/// How often a node looks whom it hears, unless its membership phase changes.
+const HEARING_INTERVAL: Millis = Millis(50);
+/// The most reasons that are recorded for a decision; there is one for each node.
+const MAX_REASONS: usize = 8;
+
+/// Records what one incarnation of a node knows about itself.
+#[derive(Clone, Debug)]
+pub struct NodeObserver {
+    node: String,
+    is_forced: bool,
+    /// As last recorded; `None` before the first step.
+    status: Option<LocalStatus>,
+    fatal_error: Option<String>,
+    unheard: Vec<NodeId>,
+    /// When `unheard` was determined.
+    listened_at: Time,
+}
+
+/// The parts of a [`NodeReport`] that are compared after every step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct LocalStatus {
+    phase: MembershipPhase,
+    is_leaving: bool,
+    holds_witness: bool,
+    is_cut_off_from_clients: bool,
+}
+
+impl NodeObserver {
+    /// For the node with this name. `is_forced`: this start of its service has forced quorum. Its engine knows only that some
+    /// start has.
+    #[must_use]
+    pub fn new(node: &str, is_forced: bool) -> NodeObserver {
+        NodeObserver {
+            node: node.to_owned(),
+            is_forced,
+            status: None,
+            fatal_error: None,
+            unheard: Vec::new(),
+            listened_at: Time(0),
+        }
+    }
+
+    /// Appends the records of the engine's last step, which was at `at` by the history's clock and at `now` by the engine's.
+    /// It must see every step, with its effects, from its first call on.
+    pub fn observe(&mut self, at: Time, now: Time, engine: &Engine, effects: &[Effect], records: &mut Vec<Record>) {
+        if let Some(Effect::Fatal(reason)) = effects.iter().find(|effect| matches!(effect, Effect::Fatal(_))) {
+            self.fatal_error = Some(reason.clone());
+        }
+        let is_first = self.status.is_none();
+        if is_first {
+            records.push(Record { at: at.0, fact: Fact::RecordsBegin { node: self.node.clone() } });
+        }
+        self.observe_status(at, now, engine, records);
+        let record = |resource, activity, failure| Record {
+            at: at.0,
+            fact: Fact::Resource { node: self.node.clone(), resource, activity, failure },
+        };
+        if is_first {
+            records.extend(engine.activities().map(|(resource, activity)| record(resource, activity, None)));
+        } else {
+            let changes = engine.activity_changes().iter();
+            records.extend(
+                changes.map(|change| record(change.resource, change.activity, describe(change.failure.as_ref()))),
+            );
+        }
+    }
+
+    fn observe_status(&mut self, at: Time, now: Time, engine: &Engine, records: &mut Vec<Record>) {
+        let (state, config) = (engine.state(), engine.config());
+        let holds_witness = engine.witness_host().is_some_and(|(host, _)| host == config.node);
+        let status = LocalStatus {
+            phase: engine.membership_phase(),
+            is_leaving: engine.is_leaving(),
+            holds_witness,
+            is_cut_off_from_clients: engine.is_cut_off_from_clients(),
+        };
+        let is_same = self.status.replace(status) == Some(status);
+        if is_same && now.since(self.listened_at) < HEARING_INTERVAL {
+            return;
+        }
+        let detection = state.config.detection_time();
+        // A node that was frozen has heard nobody, which says nothing about the others.
+        let has_listened = now.since(std::mem::replace(&mut self.listened_at, now)) < detection;
+        let is_unheard = |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
+        let unheard: Vec<NodeId> = state.nodes.keys().copied().filter(is_unheard).collect();
+        // After a freeze its last report is in doubt, so it is repeated.
+        if is_same && has_listened && unheard == self.unheard {
+            return;
+        }
+        // A new node may have the id of an evicted one, whose last heartbeat is not its own.
+        let has_joined = |id: &NodeId| state.nodes.get(id).is_some_and(|node| node.state != NodeState::Joining);
+        for id in unheard.iter().filter(|id| has_listened && has_joined(id) && !self.unheard.contains(id)) {
+            let Some(heard) = engine.last_heard(*id) else { continue };
+            records
+                .push(Record { at: (at - now.since(heard)).0, fact: Fact::LastHeard { node: node_name(state, *id) } });
+        }
+        let report = NodeReport {
+            phase: status.phase,
+            lineage: config.lineage,
+            is_forced: self.is_forced,
+            is_leaving: status.is_leaving,
+            fatal_error: self.fatal_error.clone(),
+            holds_witness,
+            is_cut_off_from_clients: status.is_cut_off_from_clients,
+            unheard: unheard.iter().map(|id| node_name(state, *id)).collect(),
+        };
+        self.unheard = unheard;
+        records.push(Record { at: at.0, fact: Fact::Node { node: self.node.clone(), report } });
+    }
+}
+
+/// Records the changes of the replicated state of one lineage.
+#[derive(Clone, Debug, Default)]
+pub struct StateObserver {
+    state: Option<Arc<ClusterState>>,
+    membership: Option<Membership>,
+    down_at: BTreeMap<NodeId, u64>,
+    roles: BTreeMap<Guid, Role>,
+}
+
+impl StateObserver {
+    /// Appends the records of what has changed, if the engine's state is newer than the last one seen. `effects` are those of
+    /// its last step, which was at `at`.
+    pub fn observe(&mut self, at: Time, engine: &Engine, effects: &[Effect], records: &mut Vec<Record>) {
+        let state = engine.state();
+        if !engine.has_state() || self.state.as_ref().is_some_and(|seen| seen.applied >= state.applied) {
+            return;
+        }
+        let before = self.state.replace(engine.snapshot());
+        let before = before.as_deref();
+        let lineage = engine.config().lineage;
+        let mut push = |index, object| {
+            records.push(Record { at: at.0, fact: Fact::Replicated { version: Version { lineage, index }, object } });
+        };
+        if before.is_none() {
+            push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
+        }
+        // Another node may have recorded a state in between, which this one has to supersede even if it looks unchanged here.
+        let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
+        if before.is_none_or(|before| has_membership_changed(before, state)) {
+            let up = state.nodes.values().filter(|node| node.state == NodeState::Up);
+            self.down_at.extend(up.map(|node| (node.id, node.down_at)));
+            let membership = membership(state, &self.down_at);
+            if has_skipped || self.membership.as_ref() != Some(&membership) {
+                self.membership = Some(membership.clone());
+                push(state.applied, Replicated::Membership(membership));
+            }
+        }
+        let decisions = decisions(effects);
+        let policy_notices = policy_notices(effects);
+        for id in changed_groups(before, state) {
+            let Some(group) = state.groups.get(&id) else {
+                self.roles.remove(&id);
+                push(state.applied, Replicated::RoleDeleted(id));
+                continue;
+            };
+            let mut role = role(state, group);
+            let is_unchanged = self.roles.insert(id, role.clone()).as_ref() == Some(&role);
+            // A role looks the same before and after a terminated resource's restart is scheduled.
+            role.failure_decision = failure_decision(&role, &policy_notices);
+            if is_unchanged && role.failure_decision.is_none() && !has_skipped {
+                continue;
+            }
+            let mut last_move = None;
+            for notice in decisions.get(role.name.as_str()).into_iter().flatten() {
+                role.reasons.extend(notice.reasons.iter().take(MAX_REASONS).cloned());
+                if let Some(Change::MoveStarted(kind)) = notice.change {
+                    last_move = Some((kind, notice.position.map_or(state.applied, |position| position.index)));
+                }
+            }
+            // A node that catches up applies moves that are long over. Under their own index they are known to be old.
+            match last_move.filter(|(kind, _)| role.moving != Some(*kind)) {
+                Some((kind, index)) if index < state.applied => {
+                    push(index, Replicated::Role(Role { moving: Some(kind), ..role.clone() }));
+                }
+                Some((kind, _)) => role.moving = Some(kind),
+                None => {}
+            }
+            push(state.applied, Replicated::Role(role));
+        }
+    }
+}
+
+/// The notices of moves, by the name of their group.
+fn decisions(effects: &[Effect]) -> BTreeMap<&str, Vec<&Notice>> {
+    let mut decisions: BTreeMap<&str, Vec<&Notice>> = BTreeMap::new();
+    for effect in effects {
+        if let Effect::Notice(notice) = effect
+            && let Some(Subject::Group(name)) = &notice.subject
+            && matches!(notice.change, Some(Change::Owner { .. } | Change::MoveStarted(_)))
+        {
+            decisions.entry(name).or_default().push(notice);
+        }
+    }
+    decisions
+}
+
+/// What the restart policy decided about a role's resources in these notices.
+fn failure_decision(role: &Role, notices: &[&Notice]) -> Option<FailureDecision> {
+    let mut decision = FailureDecision::default();
+    for notice in notices {
+        let is_restart = notice.change == Some(Change::RestartScheduled);
+        let is_relevant = match &notice.subject {
+            Some(Subject::Resource(name)) => {
+                role.resources.iter().any(|resource| resource.name == *name && (is_restart || resource.is_left_failed))
+            }
+            Some(Subject::Group(name)) => {
+                matches!(notice.event, Some(RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE | RCM_GROUP_TERMINAL_FAILURE))
+                    && *name == role.name
+            }
+            Some(Subject::Node(_) | Subject::ResourceType(_)) | None => false,
+        };
+        if !is_relevant {
+            continue;
+        }
+        decision.is_restart |= is_restart;
+        for reason in notice.reasons.iter().take(MAX_REASONS) {
+            if !decision.reasons.contains(reason) {
+                decision.reasons.push(reason.clone());
+            }
+        }
+    }
+    (!decision.reasons.is_empty()).then_some(decision)
+}
+
+/// The notices that give reasons for something other than a move.
+fn policy_notices(effects: &[Effect]) -> Vec<&Notice> {
+    let notices = effects
+        .iter()
+        .filter_map(|effect| if let Effect::Notice(notice) = effect { Some(notice.as_ref()) } else { None });
+    notices
+        .filter(|notice| !notice.reasons.is_empty() && matches!(notice.change, None | Some(Change::RestartScheduled)))
+        .collect()
+}
+
+fn has_membership_changed(before: &ClusterState, after: &ClusterState) -> bool {
+    before.nodes.diff(&after.nodes).iter().any(|(old, new)| old != new)
+        || before.quorum != after.quorum
+        || (&before.lost_links, &before.disconnected) != (&after.lost_links, &after.disconnected)
+        || has_config_changed(before, after)
+}
+
+fn has_config_changed(before: &ClusterState, after: &ClusterState) -> bool {
+    !Arc::ptr_eq(&before.config, &after.config) && before.config != after.config
+}
+
+/// The groups that may have changed, deleted ones included.
+fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeSet<Guid> {
+    let Some(before) = before else { return after.groups.keys().copied().collect() };
+    let mut changed = BTreeSet::new();
+    for (old, new) in before.groups.diff(&after.groups).into_iter().filter(|(old, new)| old != new) {
+        changed.extend(old.or(new).map(|group| group.id));
+    }
+    for (old, new) in before.resources.diff(&after.resources).into_iter().filter(|(old, new)| old != new) {
+        changed.extend(old.into_iter().chain(new).map(|resource| resource.group));
+    }
+    if has_config_changed(before, after) {
+        changed.extend(after.groups.keys());
+    }
+    changed
+}
+
+/// `down_at` has the index at which each node was last removed before it was last seen up.
+fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membership {
+    let voters = &state.quorum.voters.voters;
+    // Only a removal sets the index.
+    let has_left = |node: &Node| node.down_at == down_at.get(&node.id).copied().unwrap_or(0);
+    let member = |node: &Node| Member {
+        id: Some(node.id.0),
+        name: node.config.name.clone(),
+        state: match node.state {
+            NodeState::Up => MemberState::Up,
+            NodeState::Joining => MemberState::Joining,
+            NodeState::Down if !node.fenced => MemberState::Removed,
+            NodeState::Down if has_left(node) => MemberState::Left,
+            NodeState::Down => MemberState::Fenced,
+        },
+        is_paused: node.paused,
+        is_quarantined: node.quarantined_until.is_some(),
+        is_leaving: node.leaving,
+        has_drain_failed: node.paused && node.drain == DrainStatus::Failed,
+        is_superseded: state.needs_prevent_quorum(node),
+        has_vote: voters.contains(&node.voter),
+    };
+    let is_impaired = |network: &&Network| {
+        let has_failed = |node: &NodeId| state.interface_state(network, *node) == InterfaceState::Failed;
+        matches!(state.network_state(network), NetworkState::Partitioned | NetworkState::Down)
+            || network.interfaces.keys().any(has_failed)
+    };
+    let is_owned = |voter| {
+        state.nodes.values().any(|node| node.voter == voter)
+            || state.quorum.witness.iter().any(|witness| witness.voter == voter)
+    };
+    let networks = state.config.networks.iter().filter(|_| state.config.networks.len() > 1);
+    Membership {
+        nodes: state.nodes.values().map(member).collect(),
+        witness: state.quorum.witness.as_ref().map(|witness| Witness {
+            host: witness.host.map(|host| node_name(state, host.node)),
+            has_vote: voters.contains(&witness.voter),
+        }),
+        orphaned_votes: voters.iter().filter(|voter| !is_owned(**voter)).count(),
+        detection_ms: state.config.detection_time().0,
+        detection_rule: Some(state.config.heartbeats().describe()),
+        grace_ms: state.config.heartbeats().grace_timeout().0,
+        impaired_networks: networks.filter(is_impaired).map(|network| network.name.clone()).collect(),
+    }
+}
+
+fn role(state: &ClusterState, group: &Group) -> Role {
+    let resource = |(resource, is_top_level): (&Resource, bool)| {
+        let has_failed = matches!(resource.state, ResourceState::Failed | ResourceState::DelayRestartingResource);
+        RoleResource {
+            id: resource.id,
+            name: resource.config.name.clone(),
+            is_top_level,
+            is_wanted: state.is_wanted(resource) && !group.deleting,
+            activity: Some(activity(resource.state)),
+            failure: describe(resource.failing.as_ref().or(resource.last_cause.as_ref().filter(|_| has_failed))),
+            is_left_failed: resource.state == ResourceState::Failed && group.moving.is_none(),
+        }
+    };
+    Role {
+        id: group.id,
+        name: group.config.name.clone(),
+        owner: Some(node_name(state, group.owner)),
+        is_owner_preferred: group.config.preferred_owners.contains(&group.owner),
+        moving: group.moving.as_ref().map(|moving| moving.kind),
+        reasons: Vec::new(),
+        failure_decision: None,
+        may_run_isolated: state.resilience_period(group).0 > 0,
+        stop_reason: stop_reason(state, group),
+        resources: state.with_top_level(group.id).map(resource).collect(),
+    }
+}
+
+fn stop_reason(state: &ClusterState, group: &Group) -> Option<StopReason> {
+    if let Some(preemptor) = state.capacity.preempted.get(&group.id).and_then(|id| state.groups.get(id)) {
+        return Some(StopReason::Preempted { by: preemptor.config.name.clone() });
+    }
+    if group.awaits_host {
+        return Some(StopReason::NoHost);
+    }
+    let is_wanted = |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
+    let is_running = |resource: &&Resource| activity(resource.state) != Activity::Stopped && state.is_wanted(resource);
+    state.resources_of(group.id).filter(is_running).find_map(|resource| {
+        let set = resource.config.dependencies.sets().iter().find(|set| !set.iter().any(is_wanted))?;
+        let mut providers: Vec<String> = set.iter().map(|id| state.resource_name(*id)).collect();
+        providers.sort();
+        Some(StopReason::NoProvider { dependent: resource.config.name.clone(), providers })
+    })
+}
+
+fn activity(state: ResourceState) -> Activity {
+    match state {
+        ResourceState::Offline
+        | ResourceState::WaitingToComeOnline
+        | ResourceState::DelayRestartingResource
+        | ResourceState::Terminating
+        | ResourceState::Failed => Activity::Stopped,
+        ResourceState::OnlineCallIssued | ResourceState::OnlinePending => Activity::Starting,
+        ResourceState::Online | ResourceState::WaitingToGoOffline => Activity::Online,
+        ResourceState::OfflineCallIssued | ResourceState::OfflinePending => Activity::Stopping,
+    }
+}
+
+/// The end of a lease is the node's trouble, and no failure of the resource.
+fn describe(failure: Option<&Cause>) -> Option<String> {
+    failure.filter(|cause| **cause != Cause::LeaseLost).map(ToString::to_string)
+}

@@ -1,0 +1,442 @@
+//! [`History`]: what readers draw. All times are ms since 1970, by the clock of whoever gathered the records.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// What ran where and when, what went wrong, and what to say about it.
+///
+/// The spans of a lane are contiguous, oldest first, and the last one ends at `To`. Before its first span an object did not
+/// exist, or nothing is kept of it. Only the first and the last span of a lane can have no length.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct History {
+    /// The time of the first record.
+    pub from: u64,
+    /// The present.
+    pub to: u64,
+    /// By name.
+    pub nodes: Vec<NodeLane>,
+    /// By name.
+    pub roles: Vec<RoleLane>,
+    pub quorum: Vec<QuorumSpan>,
+    /// Empty if there never was a witness.
+    pub witness: Vec<WitnessSpan>,
+    /// The times during which a lab or the simulator had cut something, oldest first. Not contiguous.
+    pub cuts: Vec<CutSpan>,
+    /// Oldest first.
+    pub incidents: Vec<Incident>,
+    /// One for each change, oldest first; the last one holds now. Empty if there are no records.
+    pub headlines: Vec<Headline>,
+    /// The nodes whose own records are missing at present, although they may be running.
+    pub not_answering: Vec<String>,
+}
+
+impl History {
+    /// The headline that held at a time; `None` before the first one that is kept.
+    #[must_use]
+    pub fn headline_at(&self, at: u64) -> Option<&Headline> {
+        self.headlines[..self.headlines.partition_point(|headline| headline.from <= at)].last()
+    }
+
+    /// The lane of the role with this name. Of several, the one that is not deleted.
+    #[must_use]
+    pub fn role(&self, name: &str) -> Option<&RoleLane> {
+        let named = self.roles.iter().filter(|lane| wolfden_api::names::same(&lane.name, name));
+        named.max_by_key(|lane| lane.spans.last().map(|span| (span.state != RoleStatus::Deleted, span.from)))
+    }
+
+    /// The lane of the node with this name.
+    #[must_use]
+    pub fn node(&self, name: &str) -> Option<&NodeLane> {
+        self.nodes.iter().find(|lane| wolfden_api::names::same(&lane.name, name))
+    }
+}
+
+/// A node over time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct NodeLane {
+    /// The node ID. An imported log may not have it.
+    pub id: Option<u32>,
+    pub name: String,
+    pub spans: Vec<NodeSpan>,
+}
+
+/// A time during which a node did not change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct NodeSpan {
+    pub from: u64,
+    pub to: u64,
+    pub state: NodeStatus,
+}
+
+/// What a node does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum NodeStatus {
+    /// A member, in contact with a majority.
+    Up,
+    /// The same, but an administrator has paused it: it takes no roles.
+    Paused,
+    /// Its service runs and is not a member yet.
+    Joining,
+    /// Its service is stopping, and is no member any more.
+    Leaving,
+    /// It runs and may not join, because it has left too often.
+    Quarantined,
+    /// It has no contact with a majority, and keeps its roles running for now.
+    InGrace,
+    /// It runs, and has lost contact with a majority.
+    NoQuorum,
+    Frozen,
+    /// Its service does not run.
+    Down,
+    /// It is silent. It may be dead, frozen or cut off.
+    Unknown,
+    Evicted,
+}
+
+/// A role (a group) over time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct RoleLane {
+    /// Its latest name.
+    pub name: String,
+    /// As in its `GroupView`.
+    pub id: String,
+    pub spans: Vec<RoleSpan>,
+    /// Oldest first.
+    pub outages: Vec<Outage>,
+}
+
+/// A time during which a role or a resource did not change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct RoleSpan {
+    pub from: u64,
+    pub to: u64,
+    pub state: RoleStatus,
+    /// Where it runs. If it runs nowhere, its owner.
+    pub node: Option<String>,
+    /// Further nodes on which it runs at the same time, as it can after a forced quorum.
+    pub also_on: Vec<String>,
+}
+
+/// What a role or a resource does. A role is judged by its *top-level* resources, on which no other depends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum RoleStatus {
+    /// All are online.
+    Online,
+    /// Some are online. The others are offline as wanted, or have not been online yet.
+    Partial,
+    /// Offline or Terminate has been called. It no longer serves.
+    Stopping,
+    /// It is online on a node whose client networks are disconnected.
+    Unreachable,
+    /// Its resources are being started. It does not serve yet.
+    Starting,
+    /// It should be online and is not.
+    Away,
+    /// The same, and the policy has left a resource failed.
+    Failed,
+    /// Offline as wanted.
+    Offline,
+    /// It has no resources.
+    Empty,
+    /// It was last on a node that does not report.
+    Unknown,
+    Deleted,
+}
+
+impl RoleStatus {
+    /// Whether clients are served.
+    #[must_use]
+    pub fn is_serving(self) -> bool {
+        matches!(self, RoleStatus::Online | RoleStatus::Partial)
+    }
+
+    /// Whether it has come online and has not finished stopping, whether or not clients are served.
+    #[must_use]
+    pub fn is_up(self) -> bool {
+        self.is_serving() || matches!(self, RoleStatus::Stopping | RoleStatus::Unreachable)
+    }
+}
+
+/// A resource over time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct ResourceLane {
+    pub name: String,
+    pub spans: Vec<RoleSpan>,
+}
+
+/// The time from when a role stopped serving, although it should serve, until it served again or was taken offline.
+/// Stopping, starting and running without a client network count. A role's first start does not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Outage {
+    pub from: u64,
+    /// Null while it lasts.
+    pub to: Option<u64>,
+    /// If false, the role's state was unknown for a part of the time, so it was away for at most this long.
+    pub is_exact: bool,
+    /// Where it served before.
+    pub from_node: String,
+    /// Where it served afterwards; null if it does not.
+    pub to_node: Option<String>,
+    /// The number of its incident.
+    pub incident: u64,
+}
+
+impl Outage {
+    /// Its length in ms; up to `now` while it lasts.
+    #[must_use]
+    pub fn length(&self, now: u64) -> u64 {
+        self.to.unwrap_or(now).saturating_sub(self.from)
+    }
+}
+
+/// A time during which quorum and votes did not change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct QuorumSpan {
+    pub from: u64,
+    pub to: u64,
+    pub state: QuorumStatus,
+    /// How many votes count, the witness's included. 0: not known.
+    pub votes: usize,
+    pub needed: usize,
+    /// Who has these votes. A node without quorum may know only an older set. The witness is `witness`.
+    pub voters: Vec<String>,
+    /// The voters that are with the side that has quorum or, if none has, the most votes. The witness is `witness`.
+    pub present: Vec<String>,
+}
+
+/// Whether the cluster as a whole has quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum QuorumStatus {
+    /// Some node holds a lease from a majority.
+    Kept,
+    /// The same, because quorum was forced, and nodes that were away then have not joined yet.
+    Forced,
+    /// No node has, but some keep their roles running while they elect a leader or arbitrate for the witness.
+    InGrace,
+    /// No node has.
+    Lost,
+    /// No node that reports has, and others may.
+    Unknown,
+}
+
+/// A time during which the witness voted on one node, or nowhere.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct WitnessSpan {
+    pub from: u64,
+    pub to: u64,
+    pub state: WitnessStatus,
+    /// Who holds it or, if that is unknown, held it last.
+    pub node: Option<String>,
+}
+
+/// Whether a node holds the witness.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum WitnessStatus {
+    Held,
+    Free,
+    Unknown,
+    /// The cluster has no witness.
+    Absent,
+}
+
+/// A time during which the same links, cables and storage paths were cut.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct CutSpan {
+    pub from: u64,
+    pub to: u64,
+    /// Such as `n1 is cut off from n2 and n3`.
+    pub text: String,
+}
+
+/// A cause and what followed from it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Incident {
+    /// Counts from 1.
+    pub number: u64,
+    pub from: u64,
+    /// The time of its last step; null while a role is away or quorum is lost because of it.
+    pub to: Option<u64>,
+    /// The kind of its first cause.
+    pub kind: IncidentKind,
+    /// The cause, such as `n1 was killed`.
+    pub title: String,
+    /// What followed, such as `Web moved to n2`. May be empty.
+    pub summary: String,
+    /// The nodes that the title is about.
+    pub nodes: Vec<String>,
+    /// The roles that had an outage, or were taken offline.
+    pub roles: Vec<String>,
+    /// The longest of these so far; null if there was none.
+    pub longest_outage_ms: Option<u64>,
+    /// No node had quorum for some time.
+    pub is_quorum_lost: bool,
+    /// What was done or went wrong, without what followed; oldest first.
+    pub causes: Vec<IncidentCause>,
+    /// Oldest first; readers number them from 1. Of a very long incident, the middle is left out.
+    pub steps: Vec<IncidentStep>,
+}
+
+/// One cause of an incident.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct IncidentCause {
+    pub at: u64,
+    pub kind: IncidentKind,
+    /// The nodes that it hit; for a cut, the ends of the links and the nodes whose cables or storage paths were cut.
+    pub nodes: Vec<String>,
+    /// The roles that failed or were moved.
+    pub roles: Vec<String>,
+    /// The resources that failed.
+    pub resources: Vec<String>,
+    /// It is a cut of storage paths alone.
+    pub is_storage: bool,
+}
+
+/// What an incident began with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum IncidentKind {
+    /// A lab or the simulator killed a node.
+    Killed,
+    /// A node's service ended by itself, without leaving the cluster.
+    Crashed,
+    Frozen,
+    /// A node left the cluster in an orderly way, or was evicted.
+    Stopped,
+    /// A node was no longer heard, and nothing tells why.
+    Silent,
+    /// A lab or the simulator cut links, cables or storage paths.
+    Cut,
+    /// A resource failed.
+    Failed,
+    Paused,
+    /// A role was moved by an administrator, or back to its preferred owner.
+    Moved,
+    /// An administrator took a role offline. That is no outage.
+    Offline,
+    /// The cluster stopped a role by one of its rules, such as preemption or a dependency.
+    Policy,
+    Forced,
+    /// A node came back, or something that was cut was restored.
+    Repaired,
+    /// No record tells the cause.
+    Unknown,
+}
+
+/// One sentence or two of an incident.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct IncidentStep {
+    pub at: u64,
+    pub phase: IncidentPhase,
+    /// A few words for a time axis, such as `n1 killed`.
+    pub label: String,
+    pub text: Text,
+    /// The deciding reasons: a property with its value, a rule, or the slowest resource. One clause each.
+    pub reasons: Vec<String>,
+    /// For a decision: what the cluster considered, one sentence each.
+    pub why: Vec<String>,
+}
+
+/// The part of an incident that a step belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum IncidentPhase {
+    Cause,
+    Detection,
+    Decision,
+    Repair,
+    Recovery,
+}
+
+/// What is the case, from one time until the next headline.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct Headline {
+    pub from: u64,
+    pub severity: HeadlineSeverity,
+    /// Such as `n1 is down. Web is back on n2.`
+    pub title: String,
+    /// What that means.
+    pub text: Text,
+}
+
+/// How bad things are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum HeadlineSeverity {
+    /// Nothing is degraded.
+    Well,
+    /// Something is degraded, but no node is lost and no role has an outage.
+    Warning,
+    /// A node is lost, or a role has an outage or runs twice.
+    Alarm,
+    /// No node has quorum.
+    QuorumLost,
+    /// The records do not tell whether the cluster runs.
+    Unknown,
+}
+
+/// Sentences in parts, which are written one after the other with nothing between them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = HistoryText))]
+pub struct Text(pub Vec<TextPart>);
+
+/// Some words of a text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct TextPart {
+    pub text: String,
+    /// They are emphasized.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strong: bool,
+    /// They are the name of an object of this kind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub names: Option<NamedKind>,
+}
+
+/// What a name in a text stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum NamedKind {
+    Node,
+    Role,
+    Resource,
+}
+
+impl fmt::Display for Text {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|part| f.write_str(&part.text))
+    }
+}

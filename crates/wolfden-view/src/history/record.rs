@@ -1,0 +1,315 @@
+//! Records: what a history is made from. Each states how one object *is* from its time on, so a later record of the same
+//! object replaces an earlier one, and the latest record of each object is a complete starting point.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wolfden_api::Guid;
+use wolfden_engine::state::MoveKind;
+use wolfden_engine::{Activity, Lineage, MembershipPhase};
+
+use crate::lab::LabView;
+
+/// A fact, and since when it holds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Record {
+    /// Ms since 1970.
+    pub at: u64,
+    pub fact: Fact,
+}
+
+impl Record {
+    /// Its size in memory, in units of a plain record. The record of a role lists all of the role's resources.
+    pub(super) fn weight(&self) -> usize {
+        const RESOURCES_PER_UNIT: usize = 4;
+        match &self.fact {
+            Fact::Replicated { object: Replicated::Role(role), .. } => 1 + role.resources.len() / RESOURCES_PER_UNIT,
+            _plain => 1,
+        }
+    }
+}
+
+/// What a node, or whoever injects faults, knows. Nodes are given by name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all_fields = "PascalCase")]
+pub enum Fact {
+    /// From a node: its own records begin. Whatever it reported before is void, and nothing runs there unless a record says so.
+    /// Without such records, a node is taken to run what the replicated state says, for as long as it is a member.
+    RecordsBegin { node: String },
+    /// From whoever gathers records: those of this node end here, for the time being.
+    RecordsEnd { node: String },
+    /// From a node, about itself.
+    Node { node: String, report: NodeReport },
+    /// From a node, about a resource on it. `failure` says why it has stopped, if it failed.
+    Resource { node: String, resource: Guid, activity: Activity, failure: Option<String> },
+    /// From a node: this is the last time that it heard `node` before it missed it. It is recorded only then.
+    LastHeard { node: String },
+    /// From any node or log: a part of the replicated state.
+    Replicated { version: Version, object: Replicated },
+    /// From a lab or the simulator: the processes of a node.
+    Process { node: String, state: Process },
+    /// From a lab: an evicted node was deleted. One that joins under its name is another machine.
+    NodeDeleted { node: String },
+    /// From a lab or the simulator: all that is cut now.
+    Cuts(Cuts),
+    /// From a node: it was held up for this long, until the time of the record.
+    Delayed { node: String, delay: Delay, length_ms: u64 },
+    /// From a lab: its computer was paused or overloaded for this long, until about the time of the record.
+    Stalled { length_ms: u64 },
+}
+
+/// What held a node up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Delay {
+    /// Its Cluster service did not run when a timer was due.
+    LateWakeUp,
+    /// Its disk was slow to flush a write.
+    SlowFlush,
+}
+
+/// What a node knows about itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct NodeReport {
+    pub phase: MembershipPhase,
+    /// The lineage of its store.
+    pub lineage: Lineage,
+    /// Its service was started with force quorum.
+    pub is_forced: bool,
+    /// Its service has been asked to stop.
+    pub is_leaving: bool,
+    /// Why its service stops, if nobody has asked it to.
+    pub fatal_error: Option<String>,
+    pub holds_witness: bool,
+    /// Its cables are pulled on all networks that clients use.
+    #[serde(default)]
+    pub is_cut_off_from_clients: bool,
+    /// The nodes that it has not heard for the detection time.
+    pub unheard: BTreeSet<String>,
+}
+
+/// Orders the states of a cluster: of two records of one object, the one with the greater index holds, whichever came first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Version {
+    pub lineage: Lineage,
+    /// The log index that was applied.
+    pub index: u64,
+}
+
+/// A part of the replicated state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all_fields = "PascalCase")]
+pub enum Replicated {
+    /// Only these roles exist. Precedes the records of a whole state.
+    Roles(BTreeSet<Guid>),
+    Role(Role),
+    RoleDeleted(Guid),
+    Membership(Membership),
+}
+
+/// The nodes and their votes, as the cluster has agreed on them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Membership {
+    /// All nodes that are not evicted.
+    pub nodes: Vec<Member>,
+    pub witness: Option<Witness>,
+    /// The votes of stores that no node has any more.
+    pub orphaned_votes: usize,
+    /// How long a silent node is presumed alive; 0 if that is not known.
+    pub detection_ms: u64,
+    /// The properties that determine `detection_ms`, with their values.
+    pub detection_rule: Option<String>,
+    /// How long a node keeps its roles running without contact with a majority; 0 if that is not known.
+    pub grace_ms: u64,
+    /// The names of the networks that are partitioned or down, or on which an interface has failed, if there are several.
+    pub impaired_networks: Vec<String>,
+}
+
+/// A node in the replicated state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Member {
+    /// `None` if unknown, as in an imported log.
+    pub id: Option<u32>,
+    pub name: String,
+    pub state: MemberState,
+    pub is_paused: bool,
+    /// It is paused, and could not hand over all its roles.
+    pub has_drain_failed: bool,
+    pub is_quarantined: bool,
+    /// It, or the whole cluster, has been told to stop.
+    pub is_leaving: bool,
+    /// Quorum was forced while it was away, and it has not joined since.
+    pub is_superseded: bool,
+    pub has_vote: bool,
+}
+
+/// Whether a node is a member, and if not, why.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MemberState {
+    #[default]
+    Up,
+    /// It has never been one.
+    Joining,
+    /// The others removed it, and it may still run something.
+    Removed,
+    /// The same, and it can run only what may run in isolation.
+    Fenced,
+    /// It left by itself.
+    Left,
+}
+
+/// The witness in the replicated state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Witness {
+    pub host: Option<String>,
+    pub has_vote: bool,
+}
+
+/// A group in the replicated state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Role {
+    pub id: Guid,
+    pub name: String,
+    /// `None`: not known.
+    pub owner: Option<String>,
+    /// The owner is one of its preferred owners.
+    pub is_owner_preferred: bool,
+    /// Why it is going offline in order to move, or has just changed its owner.
+    pub moving: Option<MoveKind>,
+    /// What the cluster considered, if it has just chosen a node.
+    pub reasons: Vec<String>,
+    /// What the restart policy has just decided about a failed resource.
+    pub failure_decision: Option<FailureDecision>,
+    /// It may go on running on a node whose service is gone (ResiliencyPeriod).
+    pub may_run_isolated: bool,
+    pub stop_reason: Option<StopReason>,
+    pub resources: Vec<RoleResource>,
+}
+
+/// A decision of the restart policy other than a failover.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct FailureDecision {
+    /// The resource is restarted on its node. Otherwise it is left failed.
+    pub is_restart: bool,
+    pub reasons: Vec<String>,
+}
+
+/// Why the cluster stops a role that is wanted online, has not failed and does not move. Objects are given by name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all_fields = "PascalCase")]
+pub enum StopReason {
+    /// This role has a higher priority, and the node has too little memory for both.
+    Preempted { by: String },
+    /// A resource needs one of these providers, and none is wanted online.
+    NoProvider { dependent: String, providers: Vec<String> },
+    /// No node that is up can host it, so its owner does not start it.
+    NoHost,
+}
+
+/// A resource in the replicated state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct RoleResource {
+    pub id: Guid,
+    pub name: String,
+    /// No resource depends on it.
+    pub is_top_level: bool,
+    /// It should be online.
+    pub is_wanted: bool,
+    /// What it does on the owner, as far as the cluster has been told; `None`: not known.
+    pub activity: Option<Activity>,
+    /// Why it failed, while it waits for its restart or is left failed.
+    pub failure: Option<String>,
+    /// The policy has left it failed.
+    pub is_left_failed: bool,
+}
+
+/// The processes of a node, as the program that started them sees them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Process {
+    /// They were started or thawed.
+    Running,
+    /// All were frozen, so nothing is served there.
+    Frozen,
+    /// The service alone was frozen. Its resources run until a [`Fact::Resource`] from the same source says otherwise.
+    ServiceFrozen,
+    /// They were killed on purpose.
+    Killed,
+    /// The service alone was. Its resources run as those of a frozen one do.
+    ServiceKilled,
+    /// The service has ended by itself, and nobody asked it to.
+    Crashed,
+    /// The service has ended because it was asked to, or in order to start again.
+    Stopped,
+}
+
+/// All that a lab or the simulator has cut.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Cuts {
+    /// Links that are cut on all networks, one direction each: from, to.
+    pub links: BTreeSet<(String, String)>,
+    /// Links that are cut on some networks, one direction each.
+    pub partial_links: BTreeSet<(String, String)>,
+    /// Nodes with a pulled cable.
+    pub cables: BTreeSet<String>,
+    /// Nodes that cannot reach the witness and the disks.
+    pub storage: BTreeSet<String>,
+    /// Sites without power.
+    pub sites: BTreeSet<String>,
+    /// Resources, such as the witness, whose device no node can reach.
+    #[serde(default)]
+    pub devices: BTreeSet<String>,
+    /// As in [`LabView::limitations`].
+    #[serde(default)]
+    pub limitations: BTreeSet<String>,
+}
+
+impl From<&LabView> for Cuts {
+    fn from(lab: &LabView) -> Cuts {
+        let ends = |link: &crate::lab::LinkView| (link.from.clone(), link.to.clone());
+        Cuts {
+            links: lab.links.iter().filter(|link| link.cut).map(ends).collect(),
+            partial_links: lab.links.iter().filter(|link| !link.cut && !link.cut_on.is_empty()).map(ends).collect(),
+            cables: lab.nodes.iter().filter(|node| !node.unplugged.is_empty()).map(|node| node.name.clone()).collect(),
+            storage: lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.clone()).collect(),
+            devices: lab.cut_devices.iter().cloned().collect(),
+            limitations: lab.limitations.iter().cloned().collect(),
+            sites: lab.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect(),
+        }
+    }
+}
+
+/// The records that one incarnation of a node's service has made since a cursor.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct NodeRecords {
+    pub node: String,
+    /// The node's time, ms since 1970. The records are complete up to it.
+    pub now: u64,
+    /// Where to continue.
+    pub next: RecordCursor,
+    /// Their form is internal, and may change between versions.
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<Object>))]
+    pub records: Vec<Record>,
+}
+
+/// A position in a node's records. The default stands before all of them. Its fields fit into a query string.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(default)]
+#[serde(rename_all = "PascalCase")]
+pub struct RecordCursor {
+    /// Of the node's service. The cursor of another incarnation stands before all records.
+    pub incarnation: u64,
+    /// How many records of that incarnation are known.
+    pub count: u64,
+}

@@ -1,0 +1,233 @@
+//! Puts sentences together from templates, names and numbers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) use wolfden_engine::wording::plural;
+
+use super::output::{NamedKind, Text, TextPart};
+use super::record::Cuts;
+
+/// More names than this are counted instead of listed.
+pub(super) const MAX_NAMES: usize = 3;
+
+/// Fills each `{}` of a template with the next argument. Words between asterisks are emphasized.
+macro_rules! text {
+    ($template:expr $(, $argument:expr)* $(,)?) => {
+        $crate::history::output::Text::fill($template, vec![$($crate::history::output::Text::from($argument)),*])
+    };
+}
+pub(super) use text;
+
+impl Text {
+    pub(super) fn fill(template: &str, arguments: Vec<Text>) -> Text {
+        let (mut text, mut arguments) = (Text::default(), arguments.into_iter());
+        for (index, stretch) in template.split('*').enumerate() {
+            let strong = index % 2 == 1;
+            for (index, words) in stretch.split("{}").enumerate() {
+                let argument = if index > 0 { arguments.next().unwrap_or_default() } else { Text::default() };
+                for part in argument.0.into_iter().chain(Text::from(words).0) {
+                    text.push(TextPart { strong: strong || part.strong, ..part });
+                }
+            }
+        }
+        text
+    }
+
+    /// Appends a sentence.
+    pub(super) fn add(&mut self, sentence: Text) {
+        let space = Text::from(if self.0.is_empty() || sentence.0.is_empty() { "" } else { " " });
+        space.0.into_iter().chain(sentence.capitalized().0).for_each(|part| self.push(part));
+    }
+
+    /// With a capital first letter, unless it begins with a name.
+    pub(super) fn capitalized(mut self) -> Text {
+        let first = self.0.first_mut().filter(|part| part.names.is_none());
+        if let Some(letter) = first.and_then(|part| part.text.get_mut(..1)) {
+            letter.make_ascii_uppercase();
+        }
+        self
+    }
+
+    fn push(&mut self, part: TextPart) {
+        match self.0.last_mut() {
+            Some(last) if last.names.is_none() && part.names.is_none() && last.strong == part.strong => {
+                last.text += &part.text
+            }
+            Some(_) | None => self.0.push(part),
+        }
+    }
+}
+
+impl From<&str> for Text {
+    fn from(words: &str) -> Text {
+        let part = (!words.is_empty()).then(|| TextPart { text: words.to_owned(), strong: false, names: None });
+        Text(part.into_iter().collect())
+    }
+}
+
+impl From<String> for Text {
+    fn from(words: String) -> Text {
+        Text::from(words.as_str())
+    }
+}
+
+pub(super) fn name(kind: NamedKind, name: &str) -> Text {
+    Text(vec![TextPart { text: name.to_owned(), strong: false, names: Some(kind) }])
+}
+
+pub(super) fn node(node: &str) -> Text {
+    name(NamedKind::Node, node)
+}
+
+pub(super) fn role(role: &str) -> Text {
+    name(NamedKind::Role, role)
+}
+
+/// `n1, n2 and n3`, or `4 nodes`.
+pub(super) fn nodes<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> Text {
+    names_or_count(NamedKind::Node, "nodes", names)
+}
+
+/// `Web and Files`, or `4 roles`.
+pub(super) fn roles<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> Text {
+    names_or_count(NamedKind::Role, "roles", names)
+}
+
+pub(super) fn names_or_count<S: AsRef<str>>(kind: NamedKind, noun: &str, names: impl IntoIterator<Item = S>) -> Text {
+    let mut names: Vec<S> = names.into_iter().collect();
+    if names.len() > MAX_NAMES {
+        return format!("{} {noun}", names.len()).into();
+    }
+    names.sort_by(|a, b| sort_key(a.as_ref()).cmp(&sort_key(b.as_ref())));
+    list(names.iter().map(|each| name(kind, each.as_ref())).collect())
+}
+
+/// Orders names so that n10 follows n9.
+pub(super) fn sort_key(name: &str) -> (&str, usize, &str) {
+    (name.trim_end_matches(|character: char| character.is_ascii_digit()), name.len(), name)
+}
+
+/// `a, b and c`.
+pub(super) fn list(items: Vec<Text>) -> Text {
+    let count = items.len();
+    items.into_iter().enumerate().fold(Text::default(), |text, (index, item)| match index {
+        0 => item,
+        _ if index + 1 == count => text!("{} and {}", text, item),
+        _ => text!("{}, {}", text, item),
+    })
+}
+
+/// See [`wolfden_api::Millis::to_text`].
+#[must_use]
+pub fn format_duration(ms: u64) -> String {
+    wolfden_api::Millis(ms).to_text()
+}
+
+/// How cuts are spoken of.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CutStatus {
+    InForce,
+    Made,
+    Restored,
+}
+
+impl Cuts {
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Cuts::default()
+    }
+
+    /// What is cut here and not in `other`.
+    pub(super) fn without(&self, other: &Cuts) -> Cuts {
+        Cuts {
+            links: &self.links - &other.links,
+            partial_links: &(&self.partial_links - &other.partial_links) - &other.links,
+            cables: &self.cables - &other.cables,
+            storage: &self.storage - &other.storage,
+            sites: &self.sites - &other.sites,
+            devices: &self.devices - &other.devices,
+            limitations: &self.limitations - &other.limitations,
+        }
+    }
+
+    pub(super) fn extend(&mut self, other: Cuts) {
+        self.links.extend(other.links);
+        self.partial_links.extend(other.partial_links);
+        self.cables.extend(other.cables);
+        self.storage.extend(other.storage);
+        self.sites.extend(other.sites);
+        self.devices.extend(other.devices);
+        self.limitations.extend(other.limitations);
+    }
+
+    /// The nodes that it touches.
+    pub(super) fn nodes(&self) -> BTreeSet<&String> {
+        let ends = self.links.iter().chain(&self.partial_links).flat_map(|(from, to)| [from, to]);
+        ends.chain(&self.cables).chain(&self.storage).collect()
+    }
+
+    /// A clause such as `n1 is cut off from n2 and n3`.
+    pub(super) fn describe(&self, tense: CutStatus) -> Text {
+        let be =
+            |count| if tense == CutStatus::InForce { plural(count, "is", "are") } else { plural(count, "was", "were") };
+        let word = |cut, restored| if tense == CutStatus::Restored { restored } else { cut };
+        let mut clauses = Vec::new();
+        for (links, suffix) in [(&self.links, ""), (&self.partial_links, " on some networks")] {
+            let pairs: BTreeSet<(&String, &String)> = links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
+            let (senders, receivers): (BTreeSet<&String>, BTreeSet<&String>) =
+                links.iter().map(|(from, to)| (from, to)).unzip();
+            let (count, cut) = (pairs.len(), word("cut", "restored"));
+            clauses.push(match (links.first(), sides(&pairs).filter(|_| links.len() == 2 * count)) {
+                (None, _) => continue,
+                (Some(_), _) if links.len() == senders.len() * receivers.len() => {
+                    let (noun, from, to) = (plural(count, "link", "links"), nodes(&senders), nodes(&receivers));
+                    text!("the {} from {} to {} {} {}{}", noun, from, to, be(count), cut, suffix)
+                }
+                (Some((a, b)), _) if count == 1 => {
+                    text!("the link between {} and {} {} {}{}", node(a), node(b), be(1), cut, suffix)
+                }
+                (Some(_), Some((few, many))) => {
+                    let verb = word("cut off from", "reconnected to");
+                    text!("{} {} {} {}{}", nodes(&few), be(few.len()), verb, nodes(&many), suffix)
+                }
+                (Some(_), None) => text!("{} links {} {}{}", count.to_string(), be(count), cut, suffix),
+            });
+        }
+        let count = self.cables.len();
+        if count > 0 {
+            let (cables, verb) = (plural(count, "a cable", "cables"), word("pulled", "plugged in"));
+            clauses.push(text!("{} of {} {} {}", cables, nodes(&self.cables), be(count), verb));
+        }
+        let count = self.storage.len();
+        if count > 0 {
+            let verb = word("cut off from", "reconnected to");
+            clauses.push(text!("{} {} {} the storage", nodes(&self.storage), be(count), verb));
+        }
+        for device in &self.devices {
+            clauses.push(text!(
+                "{} {} {} all nodes",
+                names_or_count(NamedKind::Resource, "devices", [device]),
+                be(1),
+                word("cut off from", "reconnected to")
+            ));
+        }
+        let power = match tense {
+            CutStatus::InForce => "has no power",
+            CutStatus::Made => "lost power",
+            CutStatus::Restored => "regained power",
+        };
+        clauses.extend(self.sites.iter().map(|site| text!("site {} {}", site.as_str(), power)));
+        list(clauses)
+    }
+}
+
+/// The two sides, the smaller first, if the pairs are exactly those with one end on each.
+fn sides<'a>(pairs: &BTreeSet<(&'a String, &'a String)>) -> Option<(BTreeSet<&'a String>, BTreeSet<&'a String>)> {
+    let mut others: BTreeMap<&String, BTreeSet<&String>> = BTreeMap::new();
+    for (a, b) in pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]) {
+        others.entry(a).or_default().insert(b);
+    }
+    let right = others.values().next()?.clone();
+    let left = others.get(right.first()?)?.clone();
+    let is_exact = others.iter().all(|(node, ends)| if left.contains(node) { *ends == right } else { *ends == left });
+    is_exact.then_some(if left.len() <= right.len() { (left, right) } else { (right, left) })
+}

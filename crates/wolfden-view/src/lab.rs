@@ -1,0 +1,345 @@
+//! The requests and responses of `/lab`, which only a lab serves.
+
+use serde::{Deserialize, Serialize};
+use wolfden_api::Refusal;
+use wolfden_api::codes::win32;
+use wolfden_api::link::LinkQuality;
+
+/// `GET /lab`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct LabView {
+    pub url: String,
+    pub directory: String,
+    /// The lab's own process. It exits when everything else of the lab has.
+    pub process_id: u32,
+    /// In the order in which they came. An evicted node is among them only while it has processes.
+    pub nodes: Vec<LabNodeView>,
+    /// The names of the nodes that were evicted from the cluster, and can join it again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evicted_nodes: Vec<String>,
+    /// How many networks there are, including the subnets. They are numbered from 1.
+    #[serde(default)]
+    pub network_count: u8,
+    /// The numbers of the networks that only some nodes are on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
+    pub subnets: Vec<u8>,
+    pub links: Vec<LinkView>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sites: Vec<SiteView>,
+    /// The links between sites that have a latency, a jitter or a loss.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub site_links: Vec<SiteLinkView>,
+    /// The names of the resources, such as the witness, whose device no node can reach.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cut_devices: Vec<String>,
+    /// The parts of the active faults that a lab cannot impose, as sentences for the user.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limitations: Vec<String>,
+    /// In the response to a change: `?wait=` expired first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub timed_out: bool,
+}
+
+impl LabView {
+    /// The node with this name, in any case.
+    #[must_use]
+    pub fn node(&self, name: &str) -> Option<&LabNodeView> {
+        self.nodes.iter().find(|node| wolfden_api::names::same(&node.name, name))
+    }
+
+    /// Whether the node with this name, in any case, was evicted.
+    #[must_use]
+    pub fn is_evicted(&self, name: &str) -> bool {
+        self.evicted_nodes.iter().any(|evicted| wolfden_api::names::same(evicted, name))
+    }
+}
+
+/// A node as the lab sees it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct LabNodeView {
+    pub name: String,
+    /// The state of its service process: `running`, `frozen` or `stopped`.
+    pub process: String,
+    pub process_id: Option<u32>,
+    pub api_address: Option<String>,
+    pub restarts: u32,
+    /// Its path to all disks and shares is cut.
+    pub storage_cut: bool,
+    /// The numbers of the networks on which its cable is pulled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
+    pub unplugged: Vec<u8>,
+    /// Why it does not run although it should.
+    pub trouble: Option<String>,
+    /// Its store is unusable; a start with `Rebuild` copies the state from the other nodes.
+    pub needs_rebuild: bool,
+}
+
+impl LabNodeView {
+    /// Whether the node's service runs and is not frozen.
+    #[must_use]
+    pub fn is_running(&self) -> bool {
+        self.process == "running"
+    }
+
+    /// Whether all of the node's processes have exited.
+    #[must_use]
+    pub fn is_stopped(&self) -> bool {
+        self.process == "stopped"
+    }
+}
+
+/// One direction of the link between two nodes.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct LinkView {
+    pub from: String,
+    pub to: String,
+    pub cut: bool,
+    /// Networks on which alone it is cut.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
+    pub cut_on: Vec<u8>,
+}
+
+/// A site of the lab.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct SiteView {
+    pub name: String,
+    pub nodes: Vec<String>,
+    /// The witness stands here, with all other disks and shares.
+    pub witness: bool,
+    /// It has lost its power.
+    pub down: bool,
+}
+
+/// The link between two sites, both ways.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct SiteLinkView {
+    pub from: String,
+    pub to: String,
+    #[cfg_attr(feature = "schema", schema(value_type = LinkQualitySchema))]
+    pub quality: LinkQuality,
+}
+
+/// What a link does to each message, in each direction. What is left out is 0.
+// It describes `LinkQuality`, whose crate does not depend on utoipa.
+#[cfg(feature = "schema")]
+#[derive(Debug, Default, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "PascalCase", default)]
+#[schema(as = LinkQuality)]
+pub struct LinkQualitySchema {
+    /// The least time that a message takes, one way.
+    pub latency_ms: u64,
+    /// It takes up to this much longer.
+    pub jitter_ms: u64,
+    /// The share of messages that are lost, in parts per million.
+    pub loss_ppm: u32,
+}
+
+/// `POST /lab/sites/{site}`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(tag = "Action", deny_unknown_fields)]
+pub enum SiteAction {
+    /// Creates the site unless it exists, and moves these nodes there, and with `witness` all disks and shares.
+    #[serde(rename_all = "PascalCase")]
+    Place {
+        #[serde(default)]
+        nodes: Vec<String>,
+        #[serde(default)]
+        witness: bool,
+    },
+    /// Sets its link to another site.
+    #[serde(rename_all = "PascalCase")]
+    Link {
+        to: String,
+        #[cfg_attr(feature = "schema", schema(value_type = LinkQualitySchema))]
+        quality: LinkQuality,
+    },
+    /// Cuts or restores its link to another site; `None`: to everything else.
+    #[serde(rename_all = "PascalCase")]
+    Cut {
+        #[serde(default)]
+        to: Option<String>,
+        cut: bool,
+    },
+    /// It loses its power.
+    Kill,
+    /// It gets its power back, and its nodes start.
+    Start,
+}
+
+/// `PUT /lab/links`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct LinkChange {
+    pub from: String,
+    pub to: String,
+    pub cut: bool,
+    #[serde(default = "default_true")]
+    pub both_ways: bool,
+    /// On this network alone, by its number.
+    #[serde(default)]
+    pub network: Option<u8>,
+}
+
+fn default_true() -> bool {
+    true
+}
+
+/// `POST /lab/nodes`: a new node, or one that was evicted, joins the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
+pub struct NewNode {
+    /// 1 to 15 letters, digits, hyphens and underscores. Without one, the lab's prefix and the next free number.
+    pub name: Option<String>,
+    /// The subnets of a new node, among `Subnets` of the lab. It is on all other networks anyway.
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
+    pub subnets: Vec<u8>,
+}
+
+/// `POST /lab/end`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
+pub struct EndRequest {
+    /// Also delete the nodes' folders, the disks and all other files of the lab.
+    pub delete: bool,
+}
+
+/// `POST /lab/kill`: the nodes that are killed at the same moment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct KillRequest {
+    pub nodes: Vec<String>,
+}
+
+/// The body of `POST /lab/nodes/{n}/kill` and `POST /lab/nodes/{n}/freeze`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
+pub struct FaultScope {
+    /// Only the Cluster service, and not its monitors and resources.
+    pub service_only: bool,
+}
+
+/// `PUT /lab/partition`. Every node that is not evicted is on one side; a single side restores all links and cables.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct PartitionRequest {
+    pub sides: Vec<Vec<String>>,
+}
+
+/// `PUT /lab/cables`: pulls or plugs in network cables of a node, which sees that at once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct CableChange {
+    pub node: String,
+    pub cut: bool,
+    /// Only the cable to this network, by its number.
+    #[serde(default)]
+    pub network: Option<u8>,
+}
+
+/// `PUT /lab/storage`, with either `Node` or `Device`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct StorageChange {
+    /// The node whose paths to all disks and shares are meant.
+    #[serde(default)]
+    pub node: Option<String>,
+    /// The name of a disk or witness resource, whose paths from all nodes are meant.
+    #[serde(default)]
+    pub device: Option<String>,
+    pub cut: bool,
+}
+
+/// The body of `POST /lab/nodes/{n}/start`: how the service of the node is started this once.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
+pub struct StartSwitches {
+    /// `/FQ`: the node forms alone, and its database becomes authoritative (reference 7.6).
+    pub force_quorum: bool,
+    /// `/PQ`: the node may only join.
+    pub prevent_quorum: bool,
+    /// Discard its store and copy the state from the other nodes.
+    pub rebuild: bool,
+}
+
+impl StartSwitches {
+    /// Parses a request body; an empty one sets no switch.
+    ///
+    /// # Errors
+    /// `ERROR_INVALID_DATA` for an invalid body, `ERROR_INVALID_PARAMETER` for more than one switch.
+    pub fn parse(body: &[u8]) -> Result<StartSwitches, Refusal> {
+        if body.iter().all(u8::is_ascii_whitespace) {
+            return Ok(StartSwitches::default());
+        }
+        let switches: StartSwitches = serde_json::from_slice(body).map_err(|error| {
+            let text = format!("invalid request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}");
+            Refusal::new(win32::ERROR_INVALID_DATA, text)
+        })?;
+        if [switches.force_quorum, switches.prevent_quorum, switches.rebuild]
+            .into_iter()
+            .filter(|is_set| *is_set)
+            .count()
+            > 1
+        {
+            let text =
+                "the start options are mutually exclusive; send only one of ForceQuorum, PreventQuorum and Rebuild";
+            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
+        }
+        Ok(switches)
+    }
+
+    /// The switches as command-line options of the service.
+    pub fn to_args(self) -> impl Iterator<Item = String> {
+        let force = self.force_quorum.then_some("--force-quorum");
+        let prevent = self.prevent_quorum.then_some("--prevent-quorum");
+        let rebuild = self.rebuild.then_some("--rebuild");
+        force.into_iter().chain(prevent).chain(rebuild).map(str::to_owned)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn start_switches_are_parsed_strictly() {
+        let check = |body: &str, expected: Result<&[&str], u32>| {
+            let parsed = StartSwitches::parse(body.as_bytes());
+            let args = parsed.map(|s| s.to_args().collect::<Vec<_>>()).map_err(|r| r.code);
+            assert_eq!(args, expected.map(|args| args.iter().map(|w| (*w).to_owned()).collect()), "{body}");
+        };
+        check("", Ok(&[]));
+        check(" \n", Ok(&[]));
+        check("{}", Ok(&[]));
+        check(r#"{"ForceQuorum": true}"#, Ok(&["--force-quorum"]));
+        check(r#"{"PreventQuorum": true, "ForceQuorum": false}"#, Ok(&["--prevent-quorum"]));
+        check(r#"{"Rebuild": true}"#, Ok(&["--rebuild"]));
+        check(r#"{"PreventQuorum": true, "ForceQuorum": true}"#, Err(win32::ERROR_INVALID_PARAMETER));
+        check(r#"{"Rebuild": true, "ForceQuorum": true}"#, Err(win32::ERROR_INVALID_PARAMETER));
+        for invalid in ["{", "[7]", "7", r#"{"ForceQuorum": 1}"#, r#"{"Force": true}"#] {
+            check(invalid, Err(win32::ERROR_INVALID_DATA));
+        }
+    }
+}

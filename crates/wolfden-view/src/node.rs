@@ -1,0 +1,112 @@
+//! A node.
+
+use serde::{Deserialize, Serialize};
+use wolfden_engine::state::{ClusterState, DrainStatus, Node};
+
+use super::ViewContext;
+use super::states::NodeState;
+
+/// A node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct NodeView {
+    /// Its name.
+    pub name: String,
+    /// Its id, "1" to "64".
+    pub id: String,
+    /// `Up`, `Down`, `Paused` or `Joining`.
+    pub state: NodeState,
+    /// An internal: it leads the replicated log, as far as the responding node knows.
+    pub leader: bool,
+    /// It owns the quorum resource.
+    pub quorum_owner: bool,
+    /// The vote assigned by the administrator.
+    pub node_weight: u32,
+    /// 1 if its vote counts; 0 if the cluster removed it because the node is not up or to keep the total odd.
+    pub dynamic_weight: u32,
+    /// `Normal`, `Quarantined` (may not join for a while) or `Isolated` (silent, and may still run something).
+    pub status_information: String,
+    /// Time until its quarantine expires, ms; null if it is not quarantined or must be released manually.
+    pub quarantine_ends_ms: Option<u64>,
+    /// 1: quorum was forced elsewhere while this node was away; it has to join, and must not form a cluster.
+    pub needs_prevent_quorum: u32,
+    /// `NotInitiated`, `InProgress`, `Completed` or `Failed`.
+    pub drain_status: String,
+    /// The software version it last started; null if unknown.
+    pub version: Option<String>,
+    /// The process id of its service; null if unknown.
+    pub process_id: Option<u32>,
+    /// Where its service listens for other nodes.
+    pub address: String,
+    /// Where its API listens; null if unknown.
+    pub api_address: Option<String>,
+    /// How long ago the answering node last heard it, ms; 0 for itself, null for never.
+    pub last_heard_ms: Option<u64>,
+    /// Names of the groups it owns.
+    pub groups: Vec<String>,
+}
+
+impl NodeView {
+    /// One node.
+    #[must_use]
+    pub fn new(context: ViewContext<'_>, node: &Node) -> NodeView {
+        let ViewContext { state, local, node_info, peers } = context;
+        let peer = peers.get(&node.id);
+        let is_self = node.id == node_info.node;
+        let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
+        let groups = state.groups.values().filter(|g| g.owner == node.id).map(|g| g.config.name.clone());
+        NodeView {
+            name: node.config.name.clone(),
+            id: node.id.to_string(),
+            state: node.into(),
+            leader: local.leader == Some(node.id),
+            quorum_owner: state.quorum_owner() == Some(node.id),
+            node_weight: node.config.weight,
+            dynamic_weight: dynamic_weight(state, node),
+            status_information: match () {
+                () if node.quarantined_until.is_some() => "Quarantined",
+                () if node.isolated_since.is_some() => "Isolated",
+                () => "Normal",
+            }
+            .to_owned(),
+            quarantine_ends_ms: node
+                .quarantined_until
+                .filter(|at| at.0 != u64::MAX)
+                .map(|at| at.since(local.cluster_time).0),
+            needs_prevent_quorum: needs_prevent_quorum(state, node),
+            drain_status: drain_status_name(node.drain).to_owned(),
+            version: node.program_version.clone(),
+            process_id: peer.and_then(|p| p.process_id),
+            address: node.config.address.clone(),
+            api_address: peer.and_then(|p| p.api_address.clone()),
+            last_heard_ms: if is_self { Some(0) } else { last_heard_ms() },
+            groups: groups.collect(),
+        }
+    }
+
+    /// All nodes, by id.
+    #[must_use]
+    pub fn all(context: ViewContext<'_>) -> Vec<NodeView> {
+        context.state.nodes.values().map(|n| NodeView::new(context, n)).collect()
+    }
+}
+
+/// DynamicWeight of a node: does its vote count in the log at the last change applied?
+fn dynamic_weight(state: &ClusterState, node: &Node) -> u32 {
+    u32::from(state.quorum.voters.voters.contains(&node.voter))
+}
+
+/// NeedsPreventQuorum: quorum was forced, and this node has not joined the forced cluster yet (reference 7.6).
+fn needs_prevent_quorum(state: &ClusterState, node: &Node) -> u32 {
+    u32::from(state.needs_prevent_quorum(node))
+}
+
+fn drain_status_name(status: DrainStatus) -> &'static str {
+    match status {
+        DrainStatus::NotInitiated => "NotInitiated",
+        DrainStatus::InProgress => "InProgress",
+        DrainStatus::Completed => "Completed",
+        DrainStatus::Failed => "Failed",
+    }
+}

@@ -1,0 +1,314 @@
+//! Quorum: who votes, where the witness is, how many votes are needed, and what that means now.
+//!
+//! The votes are those of the log at the last change that the answering node has applied, and the sentences are
+//! computed by running each failure through the engine's own arithmetic ([`wolfden_engine::quorum::explain`]).
+
+use clusreg::VecSet;
+use serde::{Deserialize, Serialize};
+use wolfden_api::{Millis, NodeId, Witness};
+use wolfden_engine::quorum::{self, NodeVote, Votes, WitnessVote};
+use wolfden_engine::state::{Node, NodeState, ResourceState, WitnessState};
+use wolfden_engine::{Reach, ReachReport};
+
+use super::ViewContext;
+use crate::lookup;
+use crate::states;
+
+/// The votes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct QuorumView {
+    /// How votes are counted: `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`.
+    pub quorum_type: String,
+    /// The witness, if there is one.
+    pub quorum_resource: Option<String>,
+    /// Path of the quorum log on the device.
+    pub path: String,
+    /// Its size in bytes, or a special value that selects the model: 0, 1024, 4194304.
+    pub max_quorum_log_size: u32,
+    /// 1: votes follow the membership.
+    pub dynamic_quorum: u32,
+    /// The node that gives up its vote first when one has to; 0 for none.
+    #[serde(rename = "LowerQuorumPriorityNodeID")]
+    pub lower_quorum_priority_node_id: u32,
+    /// 1: quorum was forced, and quorum settings are ignored until the normal vote count is restored.
+    pub fix_quorum: u32,
+    /// The node that forced quorum.
+    pub forced_by: Option<String>,
+    /// The lineage of this cluster's state; `0` when quorum was never forced.
+    pub lineage: String,
+    /// All nodes, voting or not.
+    pub voters: Vec<VoterView>,
+    /// The witness as a voter.
+    pub witness: Option<WitnessView>,
+    /// Number of active votes.
+    pub votes: u32,
+    /// Votes needed for quorum.
+    pub needed: u32,
+    /// Votes present, as far as the responding node knows.
+    pub present: u32,
+    /// The responding node can reach enough votes.
+    pub quorate: bool,
+    /// A plain-text explanation.
+    pub explanation: Vec<String>,
+}
+
+/// A node as a voter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct VoterView {
+    /// The node.
+    pub node: String,
+    /// Its id.
+    pub id: u32,
+    /// The vote assigned by the administrator.
+    pub node_weight: u32,
+    /// 1: the cluster counts it.
+    pub dynamic_weight: u32,
+    /// 1 if both weights are 1.
+    pub vote: u32,
+    /// It is up, as far as the answering node knows.
+    pub up: bool,
+    /// How long ago the answering node last heard it, ms; 0 for itself, null for never.
+    pub heard_ms: Option<u64>,
+    /// Why its vote is inactive; null if active.
+    pub why: Option<String>,
+}
+
+/// The witness as a voter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct WitnessView {
+    /// `Disk`, `FileShare` or `Cloud`.
+    #[cfg_attr(feature = "schema", schema(value_type = String))]
+    pub kind: Witness,
+    /// The quorum resource.
+    pub resource: String,
+    /// The state of that resource.
+    pub state: states::ResourceState,
+    /// The node that owns it.
+    pub owner_node: Option<String>,
+    /// WitnessDynamicWeight: 1 when its vote counts.
+    pub dynamic_weight: u32,
+    /// The node where it votes; null when it votes nowhere.
+    pub host_node: Option<String>,
+    /// The ownership epoch: counts the arbitrations won.
+    pub epoch: Option<u64>,
+    /// How long it has voted there, ms.
+    pub since_ms: Option<u64>,
+    /// The responding node's partition can use it, as far as that node knows.
+    pub healthy: bool,
+    /// Why its vote is inactive; null if active.
+    pub why: Option<String>,
+    /// The voting nodes that are up and cannot use it, or have not confirmed yet that they reach it. Omitted if none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_reached_by: Vec<WitnessProblemView>,
+}
+
+/// A node that does not reach the witness.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct WitnessProblemView {
+    /// The node.
+    pub node: String,
+    /// What is wrong; null while the node is still looking.
+    pub problem: Option<String>,
+}
+
+impl QuorumView {
+    /// The votes as this node sees them now.
+    #[must_use]
+    pub fn new(context: ViewContext<'_>) -> QuorumView {
+        let ViewContext { state, local, .. } = context;
+        let votes = state.votes();
+        let up = nodes_up(context);
+        let healthy = witness_is_healthy(context);
+        let voters: Vec<VoterView> = state.nodes.values().map(|n| voter_view(context, &votes, &up, n)).collect();
+        let witness = state.quorum.witness.as_ref().map(|w| witness_view(context, &votes, w, healthy));
+        let from_witness = u32::from(healthy && votes.witness_has_vote());
+        let present = voters.iter().filter(|v| v.up).map(|v| v.vote).sum::<u32>() + from_witness;
+        QuorumView {
+            quorum_type: state.quorum.model.name().to_owned(),
+            quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
+            path: state.hive.sz("Quorum", "Path").unwrap_or_default(),
+            max_quorum_log_size: state.hive.dword("Quorum", "MaxQuorumLogSize").unwrap_or(state.quorum.model.size()),
+            dynamic_quorum: u32::from(votes.dynamic_quorum),
+            lower_quorum_priority_node_id: votes.lower_priority.map_or(0, |id| id.0),
+            fix_quorum: u32::from(state.quorum.forced_by.is_some()),
+            forced_by: state.quorum.forced_by.map(|id| lookup::node_name(state, id)),
+            lineage: state.quorum.lineage.to_string(),
+            voters,
+            witness,
+            votes: saturating_u32(votes.total()),
+            needed: saturating_u32(quorum::votes_needed(&votes)),
+            present,
+            quorate: local.quorate,
+            explanation: explanation(context, &votes, &up, healthy),
+        }
+    }
+
+    /// Converts a cluster's response back to the inputs of the engine's quorum arithmetic: the votes, the nodes that
+    /// are up, and whether the witness is usable. For `cluster quorum explain`.
+    #[must_use]
+    pub fn to_votes(&self) -> (Votes, VecSet<NodeId>, bool) {
+        let vote = |v: &VoterView| {
+            let weight = v.node_weight == 1 && self.quorum_type != quorum::Model::DiskOnly.name();
+            (NodeId(v.id), NodeVote { weight, dynamic: v.dynamic_weight == 1 })
+        };
+        let lower = NodeId(self.lower_quorum_priority_node_id);
+        let votes = Votes {
+            nodes: self.voters.iter().map(vote).collect(),
+            witness: self.witness.as_ref().map(|w| WitnessVote { kind: w.kind, dynamic: w.dynamic_weight == 1 }),
+            dynamic_quorum: self.dynamic_quorum == 1,
+            lower_priority: self.voters.iter().any(|v| NodeId(v.id) == lower).then_some(lower),
+        };
+        let up = self.voters.iter().filter(|v| v.up).map(|v| NodeId(v.id)).collect();
+        (votes, up, self.witness.as_ref().is_some_and(|w| w.healthy))
+    }
+}
+
+/// The nodes in the responding node's partition, as far as it knows. Without quorum no node is declared down, so those
+/// heard from within half the detection time count; the others have been silent for longer.
+fn nodes_up(context: ViewContext<'_>) -> VecSet<NodeId> {
+    let ViewContext { state, local, node_info, .. } = context;
+    let limit = Millis(state.config.detection_time().0 / 2);
+    let is_up = |n: &&Node| {
+        if local.quorate {
+            return n.state == NodeState::Up;
+        }
+        n.id == node_info.node || local.last_heard.get(&n.id).is_some_and(|at| local.now.since(*at) <= limit)
+    };
+    state.nodes.values().filter(is_up).map(|n| n.id).collect()
+}
+
+/// The witness can be used when its resource is online and the node that hosts it is a member. A node without quorum
+/// cannot know.
+fn witness_is_healthy(context: ViewContext<'_>) -> bool {
+    let ViewContext { state, local, .. } = context;
+    let is_online = state.quorum_resource().is_some_and(|r| r.state == ResourceState::Online);
+    let host = state.quorum.witness.as_ref().and_then(|w| w.host);
+    let has_host = host.is_some_and(|h| state.nodes.get(&h.node).is_some_and(|n| n.state == NodeState::Up));
+    let has_vote = state.votes().witness_has_vote();
+    let allows_use = |(node, report): &(NodeId, ReachReport)| match report.reach {
+        _ if report.host == Some(*node) && report.problem.is_some() => false,
+        Reach::Confirmed => true,
+        // A node that has just started, or a new host, does not put a voting witness in doubt.
+        Reach::Unconfirmed => has_vote,
+        Reach::OtherDevice => false,
+    };
+    local.quorate && is_online && has_host && missing_reach(context).iter().all(allows_use)
+}
+
+/// The reports of the nodes that have not confirmed the witness, or cannot use it now.
+fn missing_reach(context: ViewContext<'_>) -> Vec<(NodeId, ReachReport)> {
+    let Some(reports) = &context.local.reach_reports else { return Vec::new() };
+    let mut reports = context.state.witness_reach(reports);
+    reports.retain(|(_, report)| report.reach != Reach::Confirmed || report.problem.is_some());
+    reports
+}
+
+/// Whether the nodes are still confirming the witness, or the votes have yet to follow that.
+pub(crate) fn is_witness_being_confirmed(context: ViewContext<'_>) -> bool {
+    let ViewContext { state, local, .. } = context;
+    if local.reach_reports.is_none() || state.quorum.witness.is_none() || state.quorum.forced_by.is_some() {
+        return false;
+    }
+    let (missing, votes) = (missing_reach(context), state.votes());
+    match missing.is_empty() {
+        true => quorum::rebalance(&votes, &state.up_nodes(), true).voters() != votes.voters(),
+        false => missing.iter().all(|(_, report)| report.problem.is_none()),
+    }
+}
+
+fn voter_view(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, node: &Node) -> VoterView {
+    let ViewContext { local, node_info, .. } = context;
+    let vote = votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
+    let is_up = up.contains(&node.id);
+    let reason = match (votes.has_vote(node.id), vote.weight, is_up) {
+        (true, _, _) => None,
+        (false, false, _) if node.config.weight == 1 => Some("only the disk has a vote"),
+        (false, false, _) => Some("NodeWeight 0"),
+        (false, true, false) => Some("not up"),
+        (false, true, true) => Some("vote removed to keep the total odd"),
+    };
+    let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
+    VoterView {
+        node: node.config.name.clone(),
+        id: node.id.0,
+        node_weight: node.config.weight,
+        dynamic_weight: u32::from(vote.dynamic),
+        vote: u32::from(votes.has_vote(node.id)),
+        up: is_up,
+        heard_ms: if node.id == node_info.node { Some(0) } else { last_heard_ms() },
+        why: reason.map(str::to_owned),
+    }
+}
+
+fn witness_view(context: ViewContext<'_>, votes: &Votes, witness: &WitnessState, healthy: bool) -> WitnessView {
+    let ViewContext { state, local, .. } = context;
+    let resource = state.quorum_resource();
+    let has_vote = votes.witness_has_vote();
+    let problem_view = |(node, report): (NodeId, ReachReport)| WitnessProblemView {
+        node: lookup::node_name(state, node),
+        problem: report.problem,
+    };
+    let not_reached_by: Vec<WitnessProblemView> = missing_reach(context).into_iter().map(problem_view).collect();
+    let reason = match (has_vote, healthy) {
+        (true, _) => None,
+        (false, _) if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) => {
+            Some("not reachable from every node")
+        }
+        (false, true) => Some("not needed, because the number of node votes is odd"),
+        (false, false) => Some("not usable"),
+    };
+    WitnessView {
+        kind: witness.kind,
+        resource: resource.map(|r| r.config.name.clone()).unwrap_or_default(),
+        state: resource.map_or(states::ResourceState::Offline, |r| r.state.into()),
+        owner_node: state.quorum_owner().map(|id| lookup::node_name(state, id)),
+        dynamic_weight: u32::from(has_vote),
+        host_node: witness.host.map(|h| lookup::node_name(state, h.node)),
+        epoch: witness.host.map(|h| h.epoch),
+        since_ms: witness.host.map(|h| local.cluster_time.since(h.since).0),
+        healthy,
+        why: reason.map(str::to_owned),
+        not_reached_by,
+    }
+}
+
+fn explanation(context: ViewContext<'_>, votes: &Votes, up: &VecSet<NodeId>, healthy: bool) -> Vec<String> {
+    let ViewContext { state, local, .. } = context;
+    // What the votes say of the next failure presumes that the survivors reach the witness.
+    let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
+    let explain = if misses_witness && votes.witness_has_vote() { quorum::explain_present } else { quorum::explain };
+    let name_of = |id: NodeId| lookup::node_name(state, id);
+    let mut sentences =
+        if local.quorate { explain(votes, up, healthy, &name_of) } else { quorum::explain_last_known(votes, &name_of) };
+    for (node, report) in missing_reach(context) {
+        let name = lookup::node_name(state, node);
+        sentences.extend(report.problem.map(|problem| format!("{name} cannot count on the witness: {problem}.")));
+    }
+    if let Some(id) = state.quorum.forced_by {
+        let name = lookup::node_name(state, id);
+        sentences.push(format!(
+            "Quorum was forced on {name}: quorum settings are ignored until the normal vote count is restored."
+        ));
+    }
+    if local.in_grace {
+        let text = "This node has no quorum yet. While it arbitrates or waits for the other nodes, it keeps its \
+             groups running but starts no new ones.";
+        sentences.push(text.to_owned());
+    } else if !local.quorate {
+        let text = "This node has no quorum: it runs nothing, reports its last known state, and keeps trying to join.";
+        sentences.push(text.to_owned());
+    }
+    sentences
+}
+
+fn saturating_u32(count: usize) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
+}

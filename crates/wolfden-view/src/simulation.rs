@@ -1,0 +1,262 @@
+//! What a simulation needs to continue a running cluster: its replicated state, and the conditions that no state holds.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use serde::{Deserialize, Serialize};
+use wolfden_api::codes::win32;
+use wolfden_api::{Guid, Refusal, Time};
+use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
+use wolfden_engine::{Change, Notice};
+
+use crate::ViewContext;
+use crate::lab::{LabView, SiteLinkView, SiteView};
+use crate::trace::EntryPointFault;
+
+/// How many measurements of each call are kept.
+const MAX_SAMPLES: usize = 3;
+
+/// `GET /simulations/state`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct SimulationState {
+    /// The replicated state in the engine's snapshot encoding, as base64. Only the same version of Wolfden can read it.
+    pub state: String,
+    pub conditions: Conditions,
+    /// Changes with the configuration, the membership, the owners, the states of resources and the faults.
+    pub fingerprint: String,
+}
+
+/// The faults that are in force, and how long resources take. Nodes and resources are given by name.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", default)]
+pub struct Conditions {
+    pub source: ConditionSource,
+    /// When they were read, in ms since 1970 by the cluster's clock.
+    pub time: u64,
+    /// The responding node has no quorum, so its state may show nodes and resources that have ended.
+    pub lacks_quorum: bool,
+    /// The raft leader, whose loss costs an election.
+    pub leader: Option<String>,
+    /// The nodes whose service runs, members or not. Those that are neither here nor `frozen` are dead.
+    pub running: Vec<String>,
+    pub frozen: Vec<String>,
+    pub cut_links: Vec<CutLink>,
+    /// Pulled cables: a node, and the lab's number of the network.
+    pub unplugged: Vec<(String, u8)>,
+    /// The nodes that reach no disk or share.
+    pub storage_cut: Vec<String>,
+    /// The resources whose device no node reaches.
+    pub cut_devices: Vec<String>,
+    /// The latest probes of all members have found no problem with the witness's device, even if its resource has failed.
+    pub is_witness_reachable: bool,
+    pub sites: Vec<SiteView>,
+    pub site_links: Vec<SiteLinkView>,
+    pub resources: BTreeMap<String, ResourceConditions>,
+    /// Members that did not answer; the faults that are injected there are missing.
+    pub silent: Vec<String>,
+}
+
+/// Who has told the [`Conditions`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum ConditionSource {
+    /// Nobody: the cluster is only described, and has no faults. Only `resources` counts.
+    #[default]
+    Configuration,
+    /// The nodes, by whom they hear and whether they reach the witness.
+    Nodes,
+    /// A lab, which knows every fault that it has injected.
+    Lab,
+}
+
+/// One direction of a link that is cut.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct CutLink {
+    pub from: String,
+    pub to: String,
+    /// The lab's number of the network on which alone it is cut.
+    pub network: Option<u8>,
+}
+
+/// What is known of a resource's code.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", default)]
+pub struct ResourceConditions {
+    /// From the call of Online until the resource was online, in ms, newest first; empty if it was never measured.
+    pub online_ms: Vec<u64>,
+    /// The same for Offline.
+    pub offline_ms: Vec<u64>,
+    /// `online_ms` is an estimate, made for the trial of a draft.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_estimate: bool,
+    pub faults: Vec<EntryPointFault>,
+}
+
+/// What one node contributes to the [`Conditions`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub struct NodeReport {
+    /// The nodes that it has heard within the failure detection time.
+    pub hears: Vec<String>,
+    /// Its injected faults, and the times from its traces of those resources whose events have been dropped.
+    pub resources: BTreeMap<String, ResourceConditions>,
+}
+
+impl SimulationState {
+    #[must_use]
+    pub fn new(state: &ClusterState, conditions: Conditions) -> SimulationState {
+        let mut hasher = DefaultHasher::new();
+        format!("{:?}", (&state.config, state.quorum.model, &state.quorum.voters, &state.lost_links)).hash(&mut hasher);
+        for node in state.nodes.values() {
+            format!("{:?}", (&node.config, node.state, node.paused)).hash(&mut hasher);
+        }
+        for group in state.groups.values() {
+            format!("{:?}", (&group.config, group.owner)).hash(&mut hasher);
+        }
+        for resource in state.resources.values() {
+            format!("{:?}", (&resource.config, resource.group, resource.state)).hash(&mut hasher);
+        }
+        let fingerprint = conditions.fingerprint(&hasher.finish().to_string());
+        SimulationState { state: BASE64.encode(state.to_bytes()), conditions, fingerprint }
+    }
+
+    /// Replaces what the nodes have inferred with what the lab knows.
+    pub fn add_lab(&mut self, lab: &LabView) {
+        let names = |is_meant: &dyn Fn(&crate::lab::LabNodeView) -> bool| -> Vec<String> {
+            lab.nodes.iter().filter(|node| is_meant(node)).map(|node| node.name.clone()).collect()
+        };
+        let conditions = &mut self.conditions;
+        conditions.source = ConditionSource::Lab;
+        conditions.running = names(&|node| node.is_running());
+        conditions.frozen = names(&|node| node.process == "frozen");
+        conditions.storage_cut = names(&|node| node.storage_cut);
+        conditions.cut_devices.clone_from(&lab.cut_devices);
+        conditions.cut_links.clear();
+        for link in &lab.links {
+            let networks = link.cut.then_some(None).into_iter().chain(link.cut_on.iter().copied().map(Some));
+            let cut = |network| CutLink { from: link.from.clone(), to: link.to.clone(), network };
+            conditions.cut_links.extend(networks.map(cut));
+        }
+        let cables = lab.nodes.iter().flat_map(|node| node.unplugged.iter().map(|net| (node.name.clone(), *net)));
+        conditions.unplugged = cables.collect();
+        (conditions.sites, conditions.site_links) = (lab.sites.clone(), lab.site_links.clone());
+        conditions.silent.retain(|node| conditions.running.contains(node));
+        self.fingerprint = conditions.fingerprint(&self.fingerprint);
+    }
+}
+
+/// Reads [`SimulationState::state`].
+///
+/// # Errors
+/// `ERROR_INVALID_DATA` if it is damaged or from another version.
+pub fn decode_state(text: &str) -> Result<ClusterState, Refusal> {
+    BASE64.decode(text).ok().and_then(|bytes| ClusterState::from_bytes(&bytes).ok()).ok_or_else(|| {
+        let text = "This copy of a cluster is damaged, or another version of Wolfden made it. Make a new copy.";
+        Refusal::new(win32::ERROR_INVALID_DATA, text)
+    })
+}
+
+impl NodeReport {
+    /// The report of the responding node, as yet without resources.
+    #[must_use]
+    pub fn new(context: ViewContext<'_>) -> NodeReport {
+        let ViewContext { state, local, .. } = context;
+        let heard = local.last_heard.iter().filter(|(_, at)| local.now.since(**at) <= state.config.detection_time());
+        NodeReport { hears: heard.map(|(id, _)| state.node_name(*id)).collect(), resources: BTreeMap::new() }
+    }
+}
+
+impl Conditions {
+    /// Merges the `reports` of the nodes that have answered, by name, with the times from [`measure_calls`].
+    #[must_use]
+    pub fn from_reports(
+        context: ViewContext<'_>,
+        reports: &BTreeMap<String, NodeReport>,
+        mut resources: BTreeMap<String, ResourceConditions>,
+    ) -> Conditions {
+        let ViewContext { state, local, .. } = context;
+        let is_member =
+            |name: &String| local.quorate && state.find_node(name).is_some_and(|n| n.state == NodeState::Up);
+        let is_heard = |name: &String| reports.values().any(|report| report.hears.contains(name));
+        let all = || state.nodes.values().map(|node| node.config.name.clone());
+        let running: Vec<String> =
+            all().filter(|name| is_member(name) || reports.contains_key(name) || is_heard(name)).collect();
+        let misses = |to: &String, from: &String| reports.get(to).map(|report| !report.hears.contains(from));
+        let mut cut_links = Vec::new();
+        for from in &running {
+            // Members all hear each other. Where the receiver has not answered, the other direction stands in.
+            let receivers = running.iter().filter(|to| *to != from && !(is_member(from) && is_member(to)));
+            let cut = receivers.filter(|to| misses(to, from).or_else(|| misses(from, to)).unwrap_or(false));
+            cut_links.extend(cut.map(|to| CutLink { from: from.clone(), to: to.clone(), network: None }));
+        }
+        for (name, reported) in reports.values().flat_map(|report| &report.resources) {
+            let known = resources.entry(name.clone()).or_default();
+            known.faults.extend(reported.faults.iter().cloned());
+            if known.online_ms.is_empty() {
+                known.online_ms.clone_from(&reported.online_ms);
+            }
+        }
+        let reach: Vec<_> = local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
+        let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
+        let storage_cut: Vec<String> = with_problem.map(|(id, _)| state.node_name(*id)).collect();
+        Conditions {
+            source: ConditionSource::Nodes,
+            time: local.cluster_time.0,
+            lacks_quorum: !local.quorate,
+            leader: local.leader.map(|id| state.node_name(id)),
+            silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
+            is_witness_reachable: !reach.is_empty() && storage_cut.is_empty(),
+            storage_cut,
+            running,
+            cut_links,
+            resources,
+            ..Conditions::default()
+        }
+    }
+
+    fn fingerprint(&self, previous: &str) -> String {
+        let mut hasher = DefaultHasher::new();
+        (previous, self.lacks_quorum, &self.running, &self.frozen).hash(&mut hasher);
+        (&self.cut_links, &self.unplugged, &self.storage_cut, &self.cut_devices).hash(&mut hasher);
+        let faults: Vec<_> = self.resources.values().flat_map(|resource| &resource.faults).collect();
+        format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);
+        format!("{:016x}", hasher.finish())
+    }
+}
+
+/// How long the latest successful calls of Online and Offline took, by resource. `notices` are oldest first.
+#[must_use]
+pub fn measure_calls<'a>(
+    state: &ClusterState,
+    notices: impl IntoIterator<Item = &'a Notice>,
+) -> BTreeMap<String, ResourceConditions> {
+    let mut called: BTreeMap<Guid, (ResourceState, Time)> = BTreeMap::new();
+    let mut resources: BTreeMap<String, ResourceConditions> = BTreeMap::new();
+    for notice in notices {
+        let Some(Change::Resource { resource, to, .. }) = notice.change else { continue };
+        if matches!(to, ResourceState::OnlinePending | ResourceState::OfflinePending) {
+            continue;
+        }
+        let (Some((call, at)), Some(record)) =
+            (called.insert(resource, (to, notice.at)), state.resources.get(&resource))
+        else {
+            continue;
+        };
+        let is_online = (call, to) == (ResourceState::OnlineCallIssued, ResourceState::Online);
+        if is_online || (call, to) == (ResourceState::OfflineCallIssued, ResourceState::Offline) {
+            let known = resources.entry(record.config.name.clone()).or_default();
+            let samples = if is_online { &mut known.online_ms } else { &mut known.offline_ms };
+            samples.insert(0, notice.at.since(at).0);
+            samples.truncate(MAX_SAMPLES);
+        }
+    }
+    resources
+}

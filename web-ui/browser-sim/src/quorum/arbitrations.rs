@@ -1,0 +1,312 @@
+//! The arbitrations of a cluster, live or simulated, as sequence diagrams made from its notices.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wolfden_api::reservation::logged;
+use wolfden_engine::{Change, ProcessState};
+use wolfden_sim::arbitration::sequence::{Event, EventKind, LaneState, Sequence, TAKES_RESERVATION};
+use wolfden_view::{ChangeView, SubjectView};
+
+/// Older arbitrations are left out.
+const MAX_ARBITRATIONS: usize = 20;
+/// Calls of Arbitrate that follow a win within this time belong to the same arbitration.
+const AFTER_WIN_MS: u64 = 1_000;
+/// So do those that follow a failure within this time, up to [`MAX_ATTEMPTS`].
+const AFTER_FAILURE_MS: u64 = 12_000;
+const MAX_ATTEMPTS: usize = 8;
+/// A fault that is older than this, the longest time to miss a node, is not drawn as the beginning of an arbitration.
+const MAX_LEAD_MS: u64 = 480_000;
+/// What follows an arbitration is drawn if it comes within this time, or within as long again as that took.
+const MIN_AFTERMATH_MS: u64 = 3_000;
+const MIN_MARGIN_MS: u64 = 20;
+/// The writes with which a challenge succeeds in a live cluster.
+const TAKES_FREE: &str = "takes the free reservation";
+const REPLACES_OWN: &str = "replaces its old reservation";
+const BREAKS_UNDEFENDED: &str = "breaks the undefended reservation";
+
+/// What is needed of a notice of the REST API.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub(crate) struct TimedNotice {
+    /// Its `Time`, in ms since 1970.
+    at: u64,
+    node: Option<String>,
+    subject: Option<SubjectView>,
+    text: String,
+    why: Vec<String>,
+    step: Option<String>,
+    change: Option<ChangeView>,
+}
+
+/// One contest for the device.
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct Arbitration {
+    /// When Arbitrate was first called.
+    began: u64,
+    title: String,
+    text: String,
+    sequence: Sequence,
+}
+
+/// Indices of the calls of Arbitrate and their results that belong together. Never empty.
+type Episode = Vec<usize>;
+
+/// The arbitrations up to `now`, oldest first.
+pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) -> Vec<Arbitration> {
+    events.extend(from_notices(notices));
+    events.sort_by_key(|event| event.at_ms);
+    let events = mark_unknown(mark_challenges_during_online(events));
+    let episodes = episodes(&events);
+    let arbitration = |index: usize| {
+        let (first, last) = (episodes[index][0], episodes[index][episodes[index].len() - 1]);
+        let previous = index.checked_sub(1).and_then(|before| episodes[before].last()).map_or(0, |last| last + 1);
+        let next = episodes.get(index + 1).map_or(events.len(), |next| next[0]);
+        let (began, ended) = (events[first].at_ms, events[last].at_ms);
+        let from = cause_time(&events, previous, first).unwrap_or(began);
+        let aftermath = events[last..next].iter().filter(|event| {
+            matches!(event.kind, EventKind::Note | EventKind::Lost | EventKind::Violation)
+                && event.at_ms - ended <= (ended - from).max(MIN_AFTERMATH_MS)
+        });
+        let is_open = events[last].kind == EventKind::Arbitrate && next == events.len();
+        let latest = aftermath.map(|event| event.at_ms).max().unwrap_or(ended);
+        let to = if is_open { now.clamp(latest, latest + MAX_LEAD_MS) } else { latest };
+        let margin = ((to - from) / 8).max(MIN_MARGIN_MS);
+        let end = (to + margin)
+            .min(now.max(to))
+            .min(events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to)));
+        let sequence = Sequence::new(&events, from.saturating_sub(margin)..=end, false);
+        let winner = episodes[index].iter().map(|index| &events[*index]).rfind(|event| event.kind == EventKind::Won);
+        let (title, text) = summarize(&sequence, winner);
+        Arbitration { began, title, text, sequence }
+    };
+    (episodes.len().saturating_sub(MAX_ARBITRATIONS)..episodes.len()).map(arbitration).collect()
+}
+
+fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
+    let mut events = Vec::new();
+    // The winner whose `Hosted` is still to come.
+    let mut winner: Option<&str> = None;
+    let mut sorted: Vec<&TimedNotice> = notices.iter().collect();
+    sorted.sort_by_key(|notice| notice.at);
+    for notice in sorted {
+        let subject = notice.subject.as_ref().filter(|subject| subject.kind == "Node").map(|node| node.name.as_str());
+        let Some(step) = notice.step.as_deref() else {
+            events.extend(from_change(notice, subject));
+            continue;
+        };
+        let Some(node) = notice.node.as_deref().or(subject) else { continue };
+        let event = |kind: EventKind, text: &str| Event::new(notice.at, node, kind, text);
+        let (kind, text) = match step {
+            "Needed" => (EventKind::Note, "lacks only the witness's vote for a majority"),
+            "Challenge" => (EventKind::Arbitrate, "calls Arbitrate"),
+            "Won" => (EventKind::Won, "wins: Arbitrate returns 0"),
+            "Lost" => (EventKind::Failed, "does not win"),
+            "TakenOver" => {
+                events.push(event(EventKind::Write, "raises the epoch"));
+                (EventKind::Note, "takes over the witness's store, which fences its previous host")
+            }
+            "Refused" => (EventKind::Released, "cannot use the witness's store"),
+            "Hosted" => (EventKind::Note, "hosts the witness from now on"),
+            "Ended" => (EventKind::Lost, "no longer hosts the witness"),
+            _ => {
+                events.push(from_log_line(notice, node));
+                continue;
+            }
+        };
+        // The node's own notices end with its service, but the cluster remembers who hosts the witness.
+        if step == "Hosted" && winner.take() != Some(node) {
+            events.push(event(EventKind::Owns, ""));
+        } else if kind == EventKind::Won {
+            winner = Some(node);
+        }
+        let has_more = matches!(kind, EventKind::Failed | EventKind::Released | EventKind::Lost);
+        let mut details: Vec<String> =
+            has_more.then_some(&notice.text).into_iter().chain(&notice.why).cloned().collect();
+        // A challenge repeats the reasons of the need for it.
+        details.retain(|detail| events.last().is_none_or(|last: &Event| !last.details.contains(detail)));
+        events.push(Event { details, ..event(kind, text) });
+    }
+    events
+}
+
+fn from_change(notice: &TimedNotice, node: Option<&str>) -> Option<Event> {
+    let change = notice.change.as_ref()?.to_change()?;
+    if let Change::InvariantBroken(_) = change {
+        return Some(Event::new(notice.at, "", EventKind::Violation, &notice.text));
+    }
+    let meanings = [
+        (Change::Processes(ProcessState::Ended), EventKind::Stopped, "ends"),
+        (Change::Processes(ProcessState::Frozen), EventKind::Paused(None), "is frozen"),
+        (Change::Processes(ProcessState::Running), EventKind::Started, "runs again"),
+        (Change::Left, EventKind::Stopped, "leaves the cluster"),
+        (Change::Member(false), EventKind::Note, "is removed from the membership"),
+    ];
+    let (_, kind, text) = meanings.into_iter().find(|(known, ..)| *known == change)?;
+    Some(Event { details: notice.why.clone(), ..Event::new(notice.at, node?, kind, text) })
+}
+
+/// A line of the quorum resource's log. Those of the built-in types tell of reads and writes.
+fn from_log_line(notice: &TimedNotice, node: &str) -> Event {
+    let reserved = Some(format!("reserved by {node}"));
+    let accesses = [
+        (logged::FOUND_HOLDER, EventKind::Read, "finds an existing reservation", None),
+        (logged::TOOK_FREE, EventKind::Write, TAKES_FREE, reserved.clone()),
+        (logged::REPLACED_OWN, EventKind::Write, REPLACES_OWN, reserved.clone()),
+        (logged::PREEMPTED, EventKind::Write, BREAKS_UNDEFENDED, reserved),
+        (logged::DEFENDED, EventKind::Write, "defends for the first time", None),
+        (logged::RELEASED, EventKind::Write, "releases the reservation", Some(String::new())),
+    ];
+    match accesses.into_iter().find(|(words, ..)| notice.text.contains(words)) {
+        Some((_, kind, text, content)) => Event { content, ..Event::new(notice.at, node, kind, text) },
+        None => Event::new(notice.at, node, EventKind::Log, &notice.text),
+    }
+}
+
+/// A disk is reserved during its Online too. If that comes first, it is the node's arbitration, and Arbitrate only confirms it.
+fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
+    let mut marked: Vec<Event> = Vec::new();
+    let mut arbitrating = BTreeSet::new();
+    // The node that has won during Online, until Arbitrate has confirmed that.
+    let mut unconfirmed: Option<String> = None;
+    for mut event in events {
+        let (node, at_ms) = (event.node.clone(), event.at_ms);
+        let is_unconfirmed = unconfirmed.as_ref() == Some(&node);
+        let is_takeover =
+            [TAKES_RESERVATION, TAKES_FREE, REPLACES_OWN, BREAKS_UNDEFENDED].contains(&event.text.as_str());
+        let mut outcome = None;
+        match event.kind {
+            EventKind::Arbitrate if is_unconfirmed => event.kind = EventKind::Note,
+            EventKind::Won if is_unconfirmed => (event.kind, unconfirmed) = (EventKind::Note, None),
+            EventKind::Arbitrate => _ = arbitrating.insert(node),
+            EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Released | EventKind::Stopped => {
+                arbitrating.remove(&node);
+                unconfirmed.take_if(|_| is_unconfirmed);
+            }
+            EventKind::Write if is_takeover && !arbitrating.contains(&node) => {
+                let (index, began) = first_poll(&marked, &node, at_ms);
+                let text = "challenges while it brings the quorum resource online";
+                marked.insert(index, Event::new(began, &node, EventKind::Arbitrate, text));
+                outcome = Some(Event::new(at_ms, &node, EventKind::Won, "has the reservation"));
+                unconfirmed = Some(node);
+            }
+            _others => {}
+        }
+        marked.push(event);
+        marked.extend(outcome);
+    }
+    marked
+}
+
+/// The index and the time of the first read of a challenge that succeeds at `at_ms`, after these events.
+fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
+    let is_own = |event: &Event| {
+        event.node == node && !matches!(event.kind, EventKind::Log | EventKind::Note) && !event.kind.is_heartbeat()
+    };
+    let mut first = (events.len(), at_ms);
+    for (index, event) in events.iter().enumerate().rev().filter(|(_, event)| is_own(event)) {
+        if event.kind != EventKind::Read || first.1 - event.at_ms > AFTER_FAILURE_MS {
+            break;
+        }
+        first = (index, event.at_ms);
+    }
+    first
+}
+
+/// An owner that is replaced, and never reports the end of its tenure, is unknown from its last sign of life.
+fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
+    let is_claim = |event: &Event| matches!(event.kind, EventKind::Won | EventKind::Owns);
+    let mut unknown_after: Vec<usize> = Vec::new();
+    for (index, claim) in events.iter().enumerate().filter(|(_, event)| is_claim(event)) {
+        let own = || events.iter().enumerate().skip(index).filter(|(_, event)| event.node == claim.node);
+        let next = own().skip(1).find(|(_, event)| {
+            matches!(event.kind, EventKind::Lost | EventKind::Released | EventKind::Stopped | EventKind::Arbitrate)
+                || is_claim(event)
+        });
+        if next.is_some_and(|(_, event)| event.kind != EventKind::Arbitrate && !is_claim(event)) {
+            continue;
+        }
+        let end = next.map_or(events.len(), |(end, _)| end);
+        let is_replaced = events[index..end].iter().any(|other| is_claim(other) && other.node != claim.node);
+        if is_replaced || next.is_some_and(|(_, event)| event.kind == EventKind::Arbitrate) {
+            let signs =
+                own().filter(|(at, event)| *at < end && event.kind != EventKind::Note && !event.kind.is_heartbeat());
+            unknown_after.extend(signs.map(|(at, _)| at).max());
+        }
+    }
+    let mut marked = Vec::new();
+    for (index, event) in events.into_iter().enumerate() {
+        let unknown = Event::new(event.at_ms, &event.node, EventKind::Unknown, "");
+        marked.push(event);
+        marked.extend(unknown_after.contains(&index).then_some(unknown));
+    }
+    marked
+}
+
+fn episodes(events: &[Event]) -> Vec<Episode> {
+    let mut episodes: Vec<Episode> = Vec::new();
+    for (index, event) in events.iter().enumerate() {
+        let is_call = event.kind == EventKind::Arbitrate;
+        if !is_call && !matches!(event.kind, EventKind::Won | EventKind::Failed) {
+            continue;
+        }
+        let continues = |episode: &Episode| {
+            let members = || episode.iter().map(|member| &events[*member]);
+            let since = |earlier: &Event| event.at_ms - earlier.at_ms;
+            members().filter(|member| member.kind == EventKind::Arbitrate).count() < MAX_ATTEMPTS
+                && members().next_back().is_some_and(|last| since(last) <= AFTER_FAILURE_MS)
+                && members().all(|member| member.kind != EventKind::Won || since(member) <= AFTER_WIN_MS)
+        };
+        match episodes.last_mut() {
+            Some(episode) if !is_call || continues(episode) => episode.push(index),
+            Some(_) | None => episodes.extend(is_call.then(|| vec![index])),
+        }
+    }
+    episodes
+}
+
+/// When the last owner first met a fault, gave up or was last heard, among the events from `previous` to the call at `first`.
+fn cause_time(events: &[Event], previous: usize, first: usize) -> Option<u64> {
+    let owner = events[..first].iter().rfind(|event| matches!(event.kind, EventKind::Won | EventKind::Owns))?;
+    let own = events[previous..first].iter().rev().filter(|event| event.node == owner.node);
+    let recent = own.take_while(|event| events[first].at_ms - event.at_ms <= MAX_LEAD_MS);
+    let is_fault =
+        |kind| matches!(kind, EventKind::Stopped | EventKind::Paused(_) | EventKind::Lost | EventKind::Released);
+    let heard = events[previous..first].iter().rfind(|event| event.kind == EventKind::Heartbeat);
+    recent.filter(|event| is_fault(event.kind)).chain(heard).map(|event| event.at_ms).min()
+}
+
+/// The title, and a sentence on the time without an owner or with two.
+fn summarize(sequence: &Sequence, winner: Option<&Event>) -> (String, String) {
+    let at_end = |state: LaneState| {
+        let lanes = sequence.lanes.iter();
+        let ongoing = lanes.filter(|lane| lane.spans.iter().any(|span| span.state == state && span.to == sequence.to));
+        ongoing.map(|lane| lane.node.as_str()).collect::<Vec<_>>().join(" and ")
+    };
+    let title = match (winner, at_end(LaneState::Waiting), at_end(LaneState::Owner)) {
+        (Some(won), ..) => format!("{} won the quorum device", won.node),
+        (None, waiting, _) if !waiting.is_empty() => format!("Arbitrate has not returned on {waiting}"),
+        (None, _, owner) if !owner.is_empty() => format!("{owner} kept the quorum device"),
+        (None, ..) => "No challenger won the quorum device".to_owned(),
+    };
+    let seconds = |ms: u64| format!("{:.2} s", ms as f64 / 1_000.0);
+    let overlap_ms: u64 = sequence.owners.iter().filter(|s| s.nodes.len() > 1).map(|s| s.to - s.from).sum();
+    let gaps: Vec<_> = sequence.owners.iter().filter(|span| span.nodes.is_empty()).collect();
+    let gap_ms: u64 = gaps.iter().map(|span| span.to - span.from).sum();
+    let text = if overlap_ms > 0 {
+        format!(
+            "For {} two nodes believed that they owned the device. Only the later owner's epoch counts.",
+            seconds(overlap_ms)
+        )
+    } else if gaps.iter().any(|span| span.is_uncertain) {
+        "It is not known whether another node owned the device earlier, or until when.".to_owned()
+    } else if gaps.is_empty() {
+        "The device had one owner throughout.".to_owned()
+    } else if gaps.iter().any(|span| span.from == sequence.from || span.to == sequence.to) {
+        format!("The device had no owner for at least {}.", seconds(gap_ms))
+    } else {
+        format!("The device had no owner for {} and never had two owners.", seconds(gap_ms))
+    };
+    (title, text)
+}
