@@ -58,6 +58,17 @@ from_conda_forge cargo-deny 'cargo-deny>=0.19' || true # `cargo xtask ci` then c
 from_conda_forge actionlint actionlint || echo "The check of the GitHub workflows needs actionlint." >&2
 { from_conda_forge mdbook mdbook=0.5 'v0\.5\.' && from_conda_forge lychee lychee=0.23; } || echo "The site needs mdbook 0.5 and lychee." >&2
 
+# Other versions of the formatters produce slightly different output.
+from_conda_forge clang-format clang-format=22.1 'version 22\.1\.' || echo "The format check of C needs clang-format 22.1." >&2
+# CSharpier finds the .NET runtime only in an activated environment.
+fetch_csharpier() {
+    micromamba create --quiet --yes --prefix "$tools/conda/csharpier" --channel conda-forge csharpier=1.2.1 >/dev/null &&
+        mkdir -p "$tools/usr/bin" &&
+        printf '#!/bin/sh\nexec micromamba run --prefix "%s" dotnet-csharpier "$@"\n' "$tools/conda/csharpier" >"$tools/usr/bin/csharpier" &&
+        chmod +x "$tools/usr/bin/csharpier"
+}
+[[ $(csharpier --version 2>/dev/null) == 1.2.1* ]] || fetch_csharpier || echo "The format check of C# needs CSharpier 1.2.1." >&2
+
 # zig links for macOS without Apple's SDK.
 if [[ " $* " == *" --long "* ]] && ! command -v cargo-zigbuild >/dev/null; then
     python3 -m venv "$tools/zig" && "$tools/zig/bin/pip" install --quiet cargo-zigbuild ziglang &&

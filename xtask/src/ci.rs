@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use wolfden_prerequisites::{BUILD_DEMO, ensure_target};
 
 use self::test_counts::{Tally, run_junit, run_libtest};
-use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, succeeds, target_dir};
+use crate::workspace::{cargo, ensure_cargo_plugin, host_triple, path_with_tools, root, run, stdout, succeeds, target_dir};
 use crate::{book, codegen, dist, fuzz, target, web, windows};
 
 mod rebuilds;
@@ -39,7 +39,7 @@ enum Suite {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Step {
-    /// (full) Check formatting with rustfmt
+    /// (full) Check formatting with rustfmt, clang-format and CSharpier
     Fmt,
     /// (full) Check that generated files are up to date
     Codegen,
@@ -198,12 +198,9 @@ impl Step {
     /// A step without tests of its own counts as one.
     fn run(self, suite: Suite) -> Result<Tally> {
         match self {
-            Step::Fmt => {
-                ensure_component("fmt", "rustfmt")?;
-                run(&mut cargo("fmt --all --check"))?;
-            }
+            Step::Fmt => return check_formatting(),
             Step::Codegen => codegen::check()?,
-            Step::Workflows => return lint_workflows(),
+            Step::Workflows => return lint("actionlint", &[], &[".github/workflows"]),
             Step::Deny => run(&mut deny("check bans licenses sources")?)?,
             Step::Advisories => {
                 if !succeeds(&mut deny("fetch db")?) {
@@ -277,17 +274,35 @@ fn deny(arguments: &str) -> Result<Command> {
     Ok(cargo(&format!("deny --locked {arguments}")))
 }
 
-fn lint_workflows() -> Result<Tally> {
-    if !succeeds(Command::new("actionlint").arg("-version")) {
-        let hint = "actionlint is missing; `./test.sh --full` gets it from conda-forge where micromamba is installed";
+fn check_formatting() -> Result<Tally> {
+    ensure_component("fmt", "rustfmt")?;
+    run(&mut cargo("fmt --all --check"))?;
+
+    let mut tally = Tally::PASSED;
+    tally += lint("clang-format", &["--dry-run", "-Werror"], &["*.c", "*.cpp", "*.h"])?;
+    tally += lint("csharpier", &["check"], &["*.cs"])?;
+    Ok(tally)
+}
+
+/// Runs `program` on the tracked files that match `pathspecs`. If the program is missing, the check is skipped, or fails in CI.
+fn lint(program: &str, options: &[&str], pathspecs: &[&str]) -> Result<Tally> {
+    let command = || {
+        let mut command = Command::new(program);
+        command.current_dir(root()).env("PATH", path_with_tools());
+        command
+    };
+
+    if !succeeds(command().arg("--version")) {
+        let hint = format!("{program} is missing; `./test.sh --full` gets it from conda-forge if micromamba is installed");
         if std::env::var_os("CI").is_some_and(|value| !value.is_empty()) {
             bail!(hint);
         }
         println!("SKIPPED: {hint}");
         return Ok(Tally::SKIPPED);
     }
-    let workflows = std::fs::read_dir(root().join(".github/workflows"))?.flatten().map(|entry| entry.path());
-    run(Command::new("actionlint").args(workflows).current_dir(root()))?;
+
+    let files = stdout(Command::new("git").current_dir(root()).arg("ls-files").args(pathspecs))?;
+    run(command().args(options).args(files.lines()))?;
     Ok(Tally::PASSED)
 }
 

@@ -8,8 +8,8 @@ pub(super) fn declared_names(text: &str) -> Vec<String> {
     for line in text.lines() {
         names.extend(line.strip_prefix("#define ").and_then(parse_constant_name));
     }
-    // Expand the macro for structures that extend CLUSPROP_VALUE, and drop preprocessor lines.
-    let text = text.replace("CLUS_VALUE_AND", "{");
+    // Drop the macros of structures that extend CLUSPROP_VALUE, and preprocessor lines.
+    let text = text.replace("CLUS_VALUE_BASE ", "").replace("CLUS_VALUE_MEMBERS", "");
     let text: String = text.lines().filter(|line| !line.starts_with('#')).flat_map(|line| [line, "\n"]).collect();
     for body in typedef_bodies(&text, "enum") {
         let enumerators = body.1.split(',').filter_map(|part| part.split('=').next());

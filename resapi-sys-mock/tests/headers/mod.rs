@@ -157,10 +157,11 @@ fn every_compiler_rejects_a_wrong_assertion() {
 }
 
 /// Macros that are not numbers: compiler attributes, table items and narrow strings.
-const NON_NUMERIC_NAMES: [&str; 13] = [
+const NON_NUMERIC_NAMES: [&str; 14] = [
     "WINAPI",
     "CALLBACK",
-    "CLUS_VALUE_AND",
+    "CLUS_VALUE_BASE",
+    "CLUS_VALUE_MEMBERS",
     "RESAPI_EXPORT",
     "STARTUP_ROUTINE",
     "STARTUP_EX_ROUTINE",

@@ -27,7 +27,6 @@ macro_rules! layout {
 }
 
 /// Assertions on the resource DLL interface.
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 pub(super) fn assertions() -> Vec<StaticAssertion> {
     let mut assertions = Vec::new();
     layout! { assertions,

@@ -68,7 +68,6 @@ macro_rules! structures {
 }
 
 /// Assertions on structure layouts, including those with hard-coded values.
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 pub(super) fn assertions() -> Vec<StaticAssertion> {
     let mut assertions = Vec::new();
     structures! { assertions, real:

@@ -18,7 +18,6 @@ fn check(legacy: &str, current: &str) {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn legacy_lines_translate_to_current_syntax() {
     let table: &[(&str, &str)] = &[
         ("node", "node list"),

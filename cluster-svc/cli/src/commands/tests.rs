@@ -65,7 +65,6 @@ pub(crate) fn run_lines(fake: &std::sync::Arc<FakeBackend>, lines: &[&[&str]]) -
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn read_only_commands_print_the_cluster_state() {
     check(
         &[

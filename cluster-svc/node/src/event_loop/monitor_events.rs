@@ -29,7 +29,6 @@ use crate::monitors::library_findings::{FindingKind, Violation};
 use crate::wine::host_selection::MonitorHost;
 
 impl Node {
-    #[expect(clippy::too_many_lines, reason = "one arm for each message")]
     pub(super) fn on_monitor_message(&mut self, monitor: MonitorHost, incarnation: u64, mut message: FromMonitor) {
         if !self.parts.monitors.is_current(monitor, incarnation) {
             return;

@@ -306,7 +306,6 @@ pub struct NodeOptions {
 ///
 /// # Errors
 /// [`StartError`]; nothing was started.
-#[expect(clippy::too_many_lines, reason = "it only wires the parts together, without a branch to follow")]
 pub fn start(
     options: NodeOptions,
 ) -> Result<(NodeHandle, impl Future<Output = Result<NodeExit, NodeError>>), StartError> {

@@ -27,7 +27,6 @@ impl ClusterState {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each operation")]
     fn execute_operation(
         &mut self,
         proposer: NodeId,

@@ -90,7 +90,6 @@ impl ActionGenerator {
         Some(action)
     }
 
-    #[expect(clippy::too_many_lines, reason = "one table of all actions and their odds")]
     fn choose_action(&mut self, settings: &Settings, world: &World, targets: &Targets) -> Option<Action> {
         let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
         let node = self.rng.pick(&nodes).copied()?;

@@ -116,7 +116,6 @@ impl World {
         self.queue.push(at, sim_event);
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each event")]
     pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
         match sim_event {
             SimEvent::HealthCheck { node, .. } | SimEvent::Arbitration { node, .. } | SimEvent::Defend { node, .. }

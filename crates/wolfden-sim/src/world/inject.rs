@@ -15,7 +15,6 @@ impl World {
     ///
     /// # Errors
     /// If it names an object that does not exist, or cannot happen now, like the failure of a resource that is not running.
-    #[expect(clippy::too_many_lines, reason = "one arm for each fault")]
     pub fn inject(&mut self, fault: &Fault) -> Result<(), SimError> {
         match fault {
             Fault::Service { kind, nodes } => {

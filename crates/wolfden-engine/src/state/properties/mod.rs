@@ -7,6 +7,7 @@
 //! that came later than that version is refused. One that the version has dropped is in no list, but can still be set, so
 //! that older configurations apply.
 
+#[rustfmt::skip]
 pub mod common;
 mod computed;
 pub(crate) mod previous_timeouts;

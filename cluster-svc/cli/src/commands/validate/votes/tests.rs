@@ -48,7 +48,6 @@ fn run_to_string(line: &[&str]) -> String {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn text_output_matches_expected_tables() {
     let check = |line: &[&str], expected: Expect| expected.assert_eq(&run_to_string(line));
     check(
@@ -200,7 +199,6 @@ fn text_output_matches_expected_tables() {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "it is mostly expected values")]
 fn json_output_matches_expected() {
     expect![[r#"
         {
